@@ -43,7 +43,7 @@ const OPTIONS = {
     "<k/n>",
     "the failure rate that you have already measured on the old build: k failures in n runs. The old build then has to fail only once more",
     parseRate,
-  ).with({ formerly: "was" }),
+  ),
   runtime: RUNTIME,
   set: SET,
   out: outOption("directory for the folders of failed runs"),

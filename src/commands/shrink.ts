@@ -43,7 +43,7 @@ const OPTIONS = {
   target: option("<target>", `the store to test (overrides the plan): ${TARGET_FORMS}`),
   runtime: RUNTIME,
   set: SET,
-  check: checkOption("the failure that the smaller plan must still cause").with({ formerly: "promise" }),
+  check: checkOption("the failure that the smaller plan must still cause"),
   budget: longBudgetOption(
     "time limit, such as 10m. If the time runs out, shrink prints the smallest failing plan so far (default: none)",
   ),

@@ -45,7 +45,17 @@ test("shrink writes a plan for a failed run, and fixed tells the healthy server 
   assert.ok(existsSync(report));
   assert.deepEqual(browser.lines(), [pathToFileURL(report).href]);
 
-  const fixed = await faultline("fixed", workspace.plan, "--old", BROKEN, "--new", "ts", "--was", "200/200", ...flags);
+  const fixed = await faultline(
+    "fixed",
+    workspace.plan,
+    "--old",
+    BROKEN,
+    "--new",
+    "ts",
+    "--old-rate",
+    "200/200",
+    ...flags,
+  );
   assert.equal(fixed.code, 0, fixed.stdout + fixed.stderr);
   assert.deepEqual(JSON.parse(fixed.stdout).new, { failed: 0, runs: 1 });
   assert.equal(JSON.parse(fixed.stdout).outcome.status, "PASS");

@@ -114,7 +114,7 @@ test("a suite fails with the error of its plan, and a threshold file is checked 
 
 test("a plan that the target cannot run is rejected, as by run", async () => {
   await assert.rejects(
-    validate("promises", { target: "endpoints=127.0.0.1:1" }),
+    validate("safety", { target: "endpoints=127.0.0.1:1" }),
     /cannot run against external endpoints/,
   );
 });

@@ -1,6 +1,6 @@
 /** The host checks of `faultline doctor`: Node, cores, memory, disk, ports and network namespaces. */
 import { existsSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
-import { availableParallelism, totalmem } from "node:os";
+import { totalmem } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { reserveInstances } from "../../harness/cluster/roles/layout.ts";
 import { serverRole } from "../../harness/cluster/roles/server-role.ts";
@@ -64,8 +64,7 @@ function checkCores(): Prerequisite {
     found: `${isLimited ? `${formatCores(usableCores)} usable of ${cores}` : usableCores} (${model})`,
     enables: "measurements that the load generator's own CPU use does not distort",
     remedy: enough ? null : `${remedy}, or compare results only with others from this machine`,
-    // Scripts read `cores`, which has always been Node's own count.
-    figures: { cores: availableParallelism(), usableCores, model },
+    figures: { usableCores, model },
   };
 }
 

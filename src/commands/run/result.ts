@@ -8,7 +8,6 @@ import { measureOf } from "../../harness/metrics/measures.ts";
 import { metricsOf, withTimeouts } from "../../harness/metrics/metrics.ts";
 import type { StopSignal } from "../../harness/model/events.ts";
 import { formatDuration, plural } from "../../harness/model/format.ts";
-import { standardName } from "../../harness/model/metric.ts";
 import { ABOUT_RUN, interruptEvidence } from "../../harness/model/outcome.ts";
 import type { Plan } from "../../harness/model/plan.ts";
 import type { Samples } from "../../harness/model/samples.ts";
@@ -76,9 +75,9 @@ export function exportedOfRun(
   target: string = plan.target.kind,
 ): readonly ExportedMetric[] {
   if (verdict.interrupted) return [];
-  const limited = new Set(verdict.thresholds?.map(({ figure }) => standardName(figure)));
+  const limited = new Set(verdict.thresholds?.map(({ figure }) => figure));
   return withTimeouts(metricsOf(samples, verdict), samples, plan)
-    .filter(({ name, aliasOf }) => aliasOf === undefined && (!measureOf(name)?.onlyIfNamed || limited.has(name)))
+    .filter(({ name }) => !measureOf(name)?.onlyIfNamed || limited.has(name))
     .map((metric) => ({ ...metric, plan: plan.name, target }));
 }
 

@@ -81,26 +81,17 @@ export function defineCommand<All extends Declarations>(definition: Definition<A
 }
 
 function addOption(command: commander.Command, key: string, { syntax }: Option<unknown>, texts: Texts): void {
-  const { placeholder = "", parse, choices, defaultText, heading, alias, formerly } = syntax;
-  const create = (flags: string, help?: string): commander.Option => {
-    const created = new commander.Option(`${flags} ${placeholder}`.trimEnd(), help);
-    if (choices !== undefined) created.choices(choices);
-    return parse === undefined ? created : created.argParser(parse as (text: string, before: unknown) => unknown);
-  };
-  const main = create(alias === undefined ? flagOf(key) : `${flagOf(alias)}, ${flagOf(key)}`, syntax.help);
+  const { placeholder = "", parse, choices, defaultText, heading, alias } = syntax;
+  const flags = alias === undefined ? flagOf(key) : `${flagOf(alias)}, ${flagOf(key)}`;
+  const main = new commander.Option(`${flags} ${placeholder}`.trimEnd(), syntax.help);
+  if (choices !== undefined) main.choices(choices);
+  if (parse !== undefined) main.argParser(parse as (text: string, before: unknown) => unknown);
   if (defaultText !== undefined)
     main.default(parse?.(defaultText, undefined as never) ?? defaultText, parse && defaultText);
   if (heading !== undefined) main.helpGroup(heading);
   command.addOption(main.makeOptionMandatory(syntax.isRequired === true));
   const record = (text = ""): void => void texts.set(key, [...((syntax.isRepeatable && texts.get(key)) || []), text]);
   command.on(`option:${main.name()}`, record);
-  if (formerly === undefined) return;
-  const former = create(flagOf(formerly)).conflicts(key).hideHelp();
-  command.addOption(former).on(`option:${former.name()}`, record);
-  // Copy the old option's value only after parsing, or Commander would report a conflict between the two spellings.
-  command.hook("preAction", () => {
-    if (command.getOptionValue(formerly) !== undefined) command.setOptionValue(key, command.getOptionValue(formerly));
-  });
 }
 
 function commandLine<All extends Declarations>(path: readonly string[], all: All, texts: Texts): CommandLine<All> {

@@ -20,8 +20,6 @@ interface Syntax {
   readonly heading?: string;
   /** Another name, which the help shows first and repeat commands use. */
   readonly alias?: string;
-  /** The name in an earlier release, which still works but is left out of the help. */
-  readonly formerly?: string;
   /** Repeat commands state the option even if it has its default value. */
   readonly isPinned?: true;
   /** What repeat commands may show of the given text; null leaves the option out. */
@@ -47,7 +45,7 @@ export class Option<Value> {
     return new Option({ ...this.syntax, isRequired: true });
   }
 
-  with(more: Pick<Syntax, "heading" | "alias" | "formerly" | "isPinned" | "repeatAs">): Option<Value> {
+  with(more: Pick<Syntax, "heading" | "alias" | "isPinned" | "repeatAs">): Option<Value> {
     return new Option({ ...this.syntax, ...more });
   }
 

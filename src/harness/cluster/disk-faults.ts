@@ -4,10 +4,10 @@ import type { Durations } from "../model/server.ts";
 import type { ServerBuild } from "../targets/target.ts";
 
 /**
- * The ways in which a fault can use a disk. A "forgetful" disk drops unsynced writes when its member is killed. To
+ * The ways in which a fault can use a disk. A "lossy" disk drops unsynced writes when its member is killed. To
  * "inspect" one is to read the member's `dataDir` on this host.
  */
-export type DiskFaultType = "full" | "slow" | "forgetful" | "power-loss" | "corrupt" | "inspect";
+export type DiskFaultType = "full" | "slow" | "lossy" | "power-loss" | "corrupt" | "inspect";
 
 export const CORRUPTIBLE_FILES = ["database", "wal", "snapshot"] as const;
 export const DAMAGES = ["bit-flip", "zero-page", "truncate"] as const;
@@ -95,7 +95,7 @@ export interface MemberDisks {
 export function whyUnsupported({ capabilities }: ServerBuild, fault: DiskFaultType): string | null {
   if (!capabilities.includes("disk-faults")) return "this target does not support disk faults";
   if (capabilities.includes("disk-hooks")) return null;
-  if (fault === "forgetful") return "only this package's etcd-ts can drop unsynced writes: use the power-loss fault";
+  if (fault === "lossy") return "only this package's etcd-ts can drop unsynced writes: use the power-loss fault";
   return fault === "slow" && !capabilities.includes("disk-throttling") ? "this target's syncs cannot be delayed" : null;
 }
 
@@ -108,7 +108,7 @@ export function whyNotInContainers(build: ServerBuild, fault: DiskFaultType): st
   if (fault === "power-loss") return NO_POWER_LOSS_IN_CONTAINERS;
   if (fault === "corrupt" || fault === "inspect") return NO_CORRUPTION_IN_CONTAINERS;
   if (fault === "full" || build.capabilities.includes("disk-hooks")) return whyUnsupported(build, fault);
-  const instead = fault === "forgetful" ? ", and use the power-loss fault" : "";
+  const instead = fault === "lossy" ? ", and use the power-loss fault" : "";
   return `in containers only etcd-ts supports it: run without --runtime docker${instead}`;
 }
 
@@ -118,7 +118,7 @@ export const NO_POWER_LOSS_IN_PODS = "a pod's volume cannot lose power: use --ru
 export function whyNotInPods(build: ServerBuild, fault: DiskFaultType): string | null {
   if (fault === "power-loss") return NO_POWER_LOSS_IN_PODS;
   if (fault === "inspect") return "a pod's files are not on this host: use --runtime process";
-  const needsHooks = fault === "slow" || fault === "forgetful";
+  const needsHooks = fault === "slow" || fault === "lossy";
   if (needsHooks && !build.capabilities.includes("disk-hooks"))
     return "in pods only etcd-ts supports it: use --runtime process";
   return whyUnsupported(build, fault);

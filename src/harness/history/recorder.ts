@@ -150,26 +150,6 @@ export class Recorder {
     this.usage = new Usage(options);
   }
 
-  /** @deprecated Kept for released plugins, like the next three. The run's signal aborts at a limit. */
-  get full(): boolean {
-    return this.usage.share > 1;
-  }
-
-  /** @deprecated */
-  get hasRoomForWorkloads(): boolean {
-    return !this.full;
-  }
-
-  /** @deprecated */
-  get operationsMax(): number {
-    return this.usage.limits.operations;
-  }
-
-  /** @deprecated */
-  get eventsLost(): number {
-    return 0;
-  }
-
   /** The code of a key or value that the load generator did not produce. Use it at once: it may be released. */
   foreign(text: string): number {
     if (!this.#foreign.has(text)) this.usage.add("texts");

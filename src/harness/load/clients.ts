@@ -14,8 +14,8 @@ export interface LoadClient {
 }
 
 /** Whether the phase sends any operation only to the leader or only to followers. */
-export function routesByRole({ ask = "any" }: Pick<Phase, "ask">): boolean {
-  return (typeof ask === "string" ? [ask] : Object.values(ask)).some((one) => one !== "any");
+export function routesByRole({ via = "any" }: Pick<Phase, "via">): boolean {
+  return (typeof via === "string" ? [via] : Object.values(via)).some((one) => one !== "any");
 }
 
 /**
@@ -25,13 +25,13 @@ export function routesByRole({ ask = "any" }: Pick<Phase, "ask">): boolean {
  */
 export function clientPicker(
   clients: readonly (LoadClient | null)[],
-  { ask = "any" }: Pick<Phase, "ask">,
+  { via = "any" }: Pick<Phase, "via">,
   leader: string | null,
 ): ClientPicker {
   const all = clients.flatMap((one, client) => (one === null ? [] : [client]));
   const leads = (client: number): boolean => clients[client]?.member === leader;
   const of = leader === null ? null : { any: all, leader: all.filter(leads), follower: all.filter((i) => !leads(i)) };
-  const fitting = OPERATION_CLASSES.map((one) => of?.[typeof ask === "string" ? ask : (ask[one] ?? "any")] ?? all);
+  const fitting = OPERATION_CLASSES.map((one) => of?.[typeof via === "string" ? via : (via[one] ?? "any")] ?? all);
   const isLasting = (client: number): boolean => clients[client]?.isLasting() === true;
   return (kind, index) => {
     const candidates = fitting[kind] as readonly number[];

@@ -278,7 +278,7 @@ export class Watcher {
     return { key: keys.bytes(range.first), rangeEnd: end === keys.count ? keys.rangeEnd() : keys.bytes(end) };
   }
 
-  /** Schedules cancelling the watch and creating a new one, if the plan sets `watchAgainEvery`. */
+  /** Schedules cancelling the watch and creating a new one, if the plan sets `rewatchEvery`. */
   #scheduleRewatch(stream: ClientStream<WatchRequest>): void {
     const { clock, rewatchEveryMs } = this.#options;
     this.#rewatchTimer?.cancel();

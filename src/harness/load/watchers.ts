@@ -70,7 +70,7 @@ export function startWatchers(options: WatchersOptions): Watcher[] {
       start: clients.watchFrom ?? "next",
       prevKv: (clients.watchPrevKv ?? watcher % 2 === 1) || profile === "kubernetes",
       progressEveryMs: clients.progressEveryMs ?? null,
-      rewatchEveryMs: clients.watchAgainEveryMs ?? null,
+      rewatchEveryMs: clients.rewatchEveryMs ?? null,
       // After a leading spread, V8 gives each object a hidden class of its own, which costs 2 µs for each response.
       ...common,
     };

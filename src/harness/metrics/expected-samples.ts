@@ -60,10 +60,10 @@ export function samplesPerSecond(metric: Subject, phase: Phase, plan: Plan): num
 }
 
 /** The samples that one request of the phase's mix yields on average. 0 for a workload, which keeps its own pace. */
-export function samplesPerRequest({ what, place }: Subject, { mix, ask = "any" }: Phase, plan: Plan): number {
+export function samplesPerRequest({ what, place }: Subject, { mix, via = "any" }: Phase, plan: Plan): number {
   if (what.startsWith("watch")) return writtenShare(mix) * watchersPerPut(plan);
   const share = shareOf(mix, (name) => what === "request" || what === name);
-  const isOneOfEqualMembers = place !== undefined && !isSide(place) && ask === "any" && plan.topology === undefined;
+  const isOneOfEqualMembers = place !== undefined && !isSide(place) && via === "any" && plan.topology === undefined;
   return isOneOfEqualMembers ? share / plan.members : share;
 }
 

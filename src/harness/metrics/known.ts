@@ -5,7 +5,6 @@ import { groupBy } from "../../base/group-by.ts";
 import { groupDurationMs, phaseGroups } from "../model/alternation.ts";
 import type { RunEvent } from "../model/events.ts";
 import {
-  aliasName,
   HEALTHY,
   joinMetricName,
   type MetricUnit,
@@ -13,7 +12,6 @@ import {
   percentileOf,
   RELIST,
   splitMetricName,
-  standardName,
   WHOLE_RUN,
 } from "../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
@@ -170,7 +168,7 @@ export function knownBeside(name: string, known: ReadonlyMap<string, MetricUnit>
 const knownByPlan = new WeakMap<MeasuredPlan, ReadonlyMap<string, MetricUnit>>();
 const scheduledByPlan = new WeakMap<MeasuredPlan, ReadonlyMap<string, MetricUnit>>();
 
-/** `planMetrics`, their forms for each member, site and side, and the older spellings: all that a plan can name. */
+/** `planMetrics`, and their forms for each member, site and side: all that a plan can name. */
 export function knownMetrics(plan: MeasuredPlan): ReadonlyMap<string, MetricUnit> {
   return getOrAdd(knownByPlan, plan, () => inAllForms(plannedScopes(plan, true, possibleSchedules(plan)), plan));
 }
@@ -189,19 +187,16 @@ function inAllForms(pooled: readonly PlannedScope[], plan: MeasuredPlan): Readon
   const bySide = pooled
     .filter(({ hasFaults }) => hasFaults)
     .flatMap((scope) => sides.map((place) => ({ ...scope, place })));
-  const known = metricsIn(
+  return metricsIn(
     [...pooled, ...byPlace, ...bySide],
     (row, scope) => row.whyMissing !== undefined || isPlanned(row, scope),
   );
-  for (const [name, unit] of [...known]) known.set(aliasName(name) ?? name, unit);
-  return known;
 }
 
-/** The unit of a metric in any spelling and with any percentile; undefined when `known` has no such metric. */
+/** The unit of a metric with any percentile; undefined when `known` has no such metric. */
 export function unitOf(name: string, known: ReadonlyMap<string, MetricUnit>): MetricUnit | undefined {
-  const standard = standardName(name);
-  const parts = splitMetricName(standard);
-  if (parts === null) return known.get(standard);
+  const parts = splitMetricName(name);
+  if (parts === null) return known.get(name);
   const listed = percentileOf(parts.measure) === null ? parts : { ...parts, measure: "p50" };
   const unit = known.get(joinMetricName(listed));
   return unit ?? (mayBeOwnName(parts.place) ? known.get(joinMetricName({ ...listed, place: OWN_NAME })) : undefined);

@@ -6,7 +6,7 @@
 import { sum } from "../../base/sum.ts";
 import { type CostMetric, splitCostMetric } from "../model/costs.ts";
 import { RISE_BASE_MIN_BYTES } from "../model/growth.ts";
-import { percentileOf, STANDARD_PERCENTILES, splitMetricName, standardName, WHOLE_RUN } from "../model/metric.ts";
+import { percentileOf, STANDARD_PERCENTILES, splitMetricName, WHOLE_RUN } from "../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import { isIdle, type Phase } from "../model/plan.ts";
 import { hasRestore } from "../model/restore.ts";
@@ -457,11 +457,11 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
 /** A member's memory depends on whether it leads, which differs from run to run. */
 const MEMORY_OF_PLACE: Measure = { ...MEASURES.memory, onlyIfNamed: true };
 
-/** The row of the table of measures for a metric's name in any spelling; undefined if there is none. */
+/** The row of the table of measures for a metric's name; undefined if there is none. */
 export function measureOf(name: string): Measure | undefined {
   const cost = splitCostMetric(name);
   if (cost !== null) return costRow(cost);
-  const { measure = "", place } = splitMetricName(standardName(name)) ?? {};
+  const { measure = "", place } = splitMetricName(name) ?? {};
   if (percentileOf(measure) !== null) return MEASURES.percentile;
   if (measure === "memory" && place !== undefined) return MEMORY_OF_PLACE;
   return Object.hasOwn(MEASURES, measure) ? MEASURES[measure as MeasureName] : undefined;

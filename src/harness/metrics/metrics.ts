@@ -1,7 +1,7 @@
 /** Turns a run's samples into a flat list of metrics named SUBJECT.INTERVAL.MEASURE. */
 
 import { assert } from "../../base/assert.ts";
-import { aliasName, joinMetricName, type Metric } from "../model/metric.ts";
+import { joinMetricName, type Metric } from "../model/metric.ts";
 import type { Plan } from "../model/plan.ts";
 import type { ValueQualifier } from "../model/qualifiers.ts";
 import { metricFields } from "../model/released.ts";
@@ -12,9 +12,8 @@ import { type Scope, type Staleness, scopesOf } from "./scopes.ts";
 import { timeoutNsOf } from "./timeouts.ts";
 
 /**
- * Every metric of a run under its standard name, each followed by a copy under its older spelling if it has one
- * (`aliasOf`). Metrics that were not measured or have too few samples are omitted. Latencies cover successful requests,
- * so runs are compared only after `withTimeouts`.
+ * Every metric of a run. Those that were not measured or have too few samples are omitted. Latencies cover successful
+ * requests, so runs are compared only after `withTimeouts`.
  */
 export function metricsOf(samples: Samples, verdict: Staleness): readonly Metric[] {
   return scopesOf(samples, verdict).flatMap((scope) => metricsIn(scope));
@@ -49,9 +48,7 @@ function metricsIn(scope: Scope, timeoutNs?: number): Metric[] {
     if (row.whyLowerBound?.(scope)) qualifiers.push({ kind: "lower-bound" });
     if (!isPerfect) qualifiers.push(...stallQualifiers(row, scope));
     const name = joinMetricName({ ...scope, measure });
-    const metric = { name, value, unit, samples, better, ...(interval && { interval }), ...metricFields(qualifiers) };
-    const alias = aliasName(name);
-    return alias === null ? [metric] : [metric, { ...metric, name: alias, aliasOf: name }];
+    return [{ name, value, unit, samples, better, ...(interval && { interval }), ...metricFields(qualifiers) }];
   });
 }
 

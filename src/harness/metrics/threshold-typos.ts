@@ -1,5 +1,5 @@
 /** Finds the thresholds that are valid but probably mistyped, so that a slow store would pass them. */
-import { splitMetricName, standardName } from "../model/metric.ts";
+import { splitMetricName } from "../model/metric.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Threshold } from "../model/threshold.ts";
 import { MEASURES, measureOf } from "./measures.ts";
@@ -21,9 +21,9 @@ export function typoWarnings(thresholds: readonly Threshold[], plan: Timing): re
 
 /** One line for each of `bounds` that demands a bad value, unless another one makes it a range. */
 export function directionWarnings(bounds: readonly Bound[]): readonly string[] {
-  const guarded = bounds.filter((bound) => !demandsBadValue(bound)).map(({ figure }) => standardName(figure));
+  const guarded = bounds.filter((bound) => !demandsBadValue(bound)).map(({ figure }) => figure);
   return bounds
-    .filter(({ figure }) => !guarded.includes(standardName(figure)) && !mayProveFault(figure))
+    .filter(({ figure }) => !guarded.includes(figure) && !mayProveFault(figure))
     .map(({ text, comparison }) => {
       const meant = text.replace(comparison, REVERSED[comparison]);
       return `${text} passes a worse result and fails a better one: a threshold says what must hold, so did you mean ${meant}?`;

@@ -80,9 +80,8 @@ export function parseThreshold(text: string, known: KnownMetrics): Threshold | s
   const limit = limitOf(limitText, unit);
   if (typeof limit === "string") return `${metric}: ${limit}`;
   // Released plans may allow every error with a limit such as `errors < 101%`.
-  if (unit === "share" && limit > 1 && !standardName(metric).endsWith(".errors"))
-    return `${metric}: a share is at most 100%`;
-  return { text: text.trim(), figure: metric, comparison: comparison as Threshold["comparison"], limit };
+  if (unit === "share" && limit > 1 && !metric.endsWith(".errors")) return `${metric}: a share is at most 100%`;
+  return { text: text.trim(), figure: standardName(metric), comparison: comparison as Threshold["comparison"], limit };
 }
 
 /** Whether the limit is relative to the history, as in `put.steady.p99 < baseline + 10%`. Only a suite has one. */
@@ -96,7 +95,7 @@ export function unknownMetricText(name: string, known: KnownMetrics): string {
 
 /** A hint for an unknown metric name. Never suggests another percentile, which would be a different threshold. */
 function hintFor(name: string, known: KnownMetrics): string {
-  const parts = splitMetricName(standardName(name));
+  const parts = splitMetricName(name);
   if (parts === null) return "; a name is SUBJECT.INTERVAL.MEASURE, such as put.steady.p99";
   const { measure } = parts;
   const needs = measureOf(name)?.needs;
@@ -106,7 +105,7 @@ function hintFor(name: string, known: KnownMetrics): string {
   if (workloadHint !== null) return workloadHint;
   const placeHint = placeHintFor(parts, known);
   if (placeHint !== null) return placeHint;
-  const standard = [...known.keys()].filter((one) => one === standardName(one));
+  const standard = [...known.keys()];
   const prefix = joinMetricName({ ...parts, measure: "" });
   const measures = standard.flatMap((one) => (one.startsWith(prefix) ? [one.slice(prefix.length)] : []));
   if (measures.length > 0) {
@@ -124,7 +123,7 @@ function hintFor(name: string, known: KnownMetrics): string {
   if (meant.length > 0) return `; did you mean ${meant.slice(0, SUGGESTIONS_MAX).map(nameIn).join(" or ")}?`;
   const candidates =
     percentileOf(measure) === null
-      ? [...known.keys()]
+      ? standard
       : standard.flatMap((one) => (one.endsWith(".p50") ? [one.replace(/p50$/, measure)] : []));
   const close = nearest(name, candidates);
   if (close !== null) return `; did you mean ${close}?`;
@@ -222,9 +221,9 @@ export function evaluateThresholds(
   thresholds: readonly Threshold[],
   metrics: readonly Metric[],
 ): readonly ThresholdResult[] {
-  const byName = new Map(metrics.map((metric) => [standardName(metric.name), metric]));
+  const byName = new Map(metrics.map((metric) => [metric.name, metric]));
   return thresholds.map((threshold) => {
-    const metric = byName.get(standardName(threshold.figure));
+    const metric = byName.get(threshold.figure);
     if (metric === undefined) return notMeasured(threshold);
     const { value, unit, samples, interval } = metric;
     const measured = { value, unit, samples, ...(interval && { interval }) };
@@ -343,7 +342,7 @@ function withLowerBound(result: ThresholdResult, scopes: readonly Scope[]): Thre
 /** A stall only adds latency, so it explains no miss of a lower limit. */
 function isMissedOnlyInStalls(result: ThresholdResult, { latency: { outsideStalls } }: Population): boolean {
   if (result.verdict !== "missed" || result.comparison.startsWith(">") || outsideStalls === undefined) return false;
-  const { measure = "" } = splitMetricName(standardName(result.figure)) ?? {};
+  const { measure = "" } = splitMetricName(result.figure) ?? {};
   const latencyNs = outsideStalls.latenciesNs[measure];
   return latencyNs === undefined || meetsThreshold(result, latencyNs ?? Number.POSITIVE_INFINITY);
 }
@@ -434,7 +433,7 @@ function isBeyondTiming(result: ThresholdResult, scope: Scope | undefined): bool
  * if most requests failed, the few successes cannot make the threshold pass.
  */
 function evaluateLatency(threshold: Threshold, population: Population): ThresholdResult {
-  const { measure = "" } = splitMetricName(standardName(threshold.figure)) ?? {};
+  const { measure = "" } = splitMetricName(threshold.figure) ?? {};
   const { ok, timeouts = 0 } = population;
   const samples = ok + timeouts;
   const sent = sentOf(population);

@@ -15,7 +15,7 @@ interface KubernetesSettings {
 interface LeaseSettings {
   readonly count: number;
   readonly keepAliveEveryMs: number;
-  readonly through: string;
+  readonly via: string;
   readonly replaceEveryMs?: number;
   readonly abandon?: boolean | number;
   readonly abandonedTtlSeconds?: number;
@@ -74,9 +74,9 @@ function kubernetesRates({ apiServers, listEveryMs, keysPerLease }: KubernetesSe
 }
 
 function leaseRates(settings: LeaseSettings, members: number): Rates {
-  const { count, keepAliveEveryMs, through, replaceEveryMs = Infinity, abandon = true } = settings;
+  const { count, keepAliveEveryMs, via, replaceEveryMs = Infinity, abandon = true } = settings;
   const replacements = (count * 1000) / replaceEveryMs;
-  const renewals = (count * (through === "every" ? members : 1) * 1000) / keepAliveEveryMs;
+  const renewals = (count * (via === "every" ? members : 1) * 1000) / keepAliveEveryMs;
   // An abandoned lease lives for its TTL or more, and a revoked one gets a last keepalive.
   const abandoned = Number(abandon) / (settings.abandonedTtlSeconds ?? 1);
   return { grant: replacements + abandoned, keepalive: renewals + replacements, revoke: replacements };

@@ -1,4 +1,5 @@
 /** Generates names for the faults that a plan leaves unnamed. */
+import { type FaultOrigins, inOldSpelling, planPosition } from "./old-spellings.ts";
 import type { PlannedFault } from "./plan.ts";
 import { isSiteChoice } from "./topology.ts";
 
@@ -10,17 +11,19 @@ const GENERATED_NAME_MAX = 56;
 
 /**
  * Names each unnamed fault after its kind and its string settings, such as "partition-leader". Duplicates get a suffix
- * ("-2", "-3") in phase order.
+ * ("-2", "-3") in phase order. The names are part of metrics that suites track, so they keep the old spellings.
  */
 export function withNames(
   faults: readonly MaybeNamed[],
   phases: readonly { readonly name: string }[],
+  kinds?: FaultOrigins,
 ): readonly PlannedFault[] {
+  const position = planPosition(kinds).under?.["faults"]?.under?.["fault"];
   const phaseIndex = (fault: MaybeNamed): number => phases.findIndex(({ name }) => name === fault.phase);
   const used = new Map<string, number>();
   const names = new Map<MaybeNamed, string>();
   for (const each of [...faults].sort((a, b) => phaseIndex(a) - phaseIndex(b))) {
-    const generated = [...Object.values(each.fault), each.role]
+    const generated = [...Object.values(inOldSpelling(each.fault, position) as object), each.role]
       .map((word) => (isSiteChoice(word) ? word.site : word))
       .filter((word) => typeof word === "string")
       .join("-")

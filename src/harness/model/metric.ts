@@ -18,8 +18,6 @@ export interface Metric {
   /** How many operations, events or memory readings the value is based on. */
   readonly samples: number;
   readonly better: "lower" | "higher";
-  /** Set on the copy of a metric under its older spelling (`put.steady.rate`): the standard name. Tables skip these. */
-  readonly aliasOf?: string;
   /** Why the value may describe the load generator or the host, not the store. It is shown wherever the value is. */
   readonly qualifiers?: readonly ValueQualifier[];
   /** `qualifiers` as one text. */
@@ -58,14 +56,6 @@ export const UNPROVOKED_METRIC: string = `cluster.${WHOLE_RUN}.elections-without
 /** Every run records these percentiles; any other is recorded when a threshold names it. */
 export const STANDARD_PERCENTILES: readonly number[] = [50, 90, 95, 99, 99.9];
 
-/** Pairs of a measure's standard name and the spelling that release 2d1094b used for it. */
-const ALIASES: readonly (readonly [string, string])[] = [
-  ["throughput", "rate"],
-  ["errors", "unanswered"],
-  ["max", "longest"],
-  ["p99.9", "p999"],
-];
-
 export interface MetricName {
   readonly what: string;
   /** The member, the site or the side of a fault, if the metric covers only the requests to it. */
@@ -95,19 +85,9 @@ export function percentileOf(measure: string): number | null {
   return percentile > 0 ? percentile : null;
 }
 
-/** The standard spelling of a name: `put.steady.max` for `put.steady.longest`, `p99.9` for `p99.90`. */
+/** A name that the user wrote, without needless zeros in its percentile: `put.steady.p99.9` for `put.steady.p99.90`. */
 export function standardName(name: string): string {
   const parts = splitMetricName(name);
-  if (parts === null) return name;
-  const { measure } = parts;
-  const percentile = percentileOf(measure);
-  const standard = percentile === null ? ALIASES.find(([, old]) => old === measure)?.[0] : `p${percentile}`;
-  return joinMetricName({ ...parts, measure: standard ?? measure });
-}
-
-/** The older spelling of a standard name; null when it has none, as for a member or a site. */
-export function aliasName(name: string): string | null {
-  if (name.includes("@")) return null;
-  const alias = ALIASES.find(([standard]) => name.endsWith(`.${standard}`));
-  return alias === undefined ? null : name.slice(0, -alias[0].length) + alias[1];
+  const percentile = percentileOf(parts?.measure ?? "");
+  return parts === null || percentile === null ? name : joinMetricName({ ...parts, measure: `p${percentile}` });
 }

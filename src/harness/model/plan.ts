@@ -291,7 +291,7 @@ interface ClientPlan {
    */
   readonly progressEveryMs?: number | null;
   /** Interval at which each watcher cancels its watch and opens a new one. Default: never. */
-  readonly watchAgainEveryMs?: number | null;
+  readonly rewatchEveryMs?: number | null;
   /** The start revision of each watch. Default: `next`. */
   readonly watchFrom?: WatchStart;
   /** Whether the watchers request `prev_kv`. Default: every second one. */
@@ -356,7 +356,7 @@ export interface Phase {
    * The members that receive requests: all of them round-robin (default), or the leader or followers as of the start of
    * the phase. Set for all operations or per class. Clients stay pinned to their member.
    */
-  readonly ask?: Recipient | Readonly<Partial<Record<OperationClass, Recipient>>>;
+  readonly via?: Recipient | Readonly<Partial<Record<OperationClass, Recipient>>>;
   readonly durationMs: number;
   /** Relative weight of each operation class; 0 if absent. */
   readonly mix: Readonly<Partial<Record<OperationClass, number>>>;

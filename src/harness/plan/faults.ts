@@ -50,6 +50,8 @@ export const UPGRADE_KIND = "upgrade";
 export interface FaultSpec<Settings = unknown> {
   /** The fault's key in a plan, and its label in reports. */
   readonly name: string;
+  /** @internal A plugin has added the kind, perhaps in place of a built-in one of its name. */
+  readonly isOfPlugin?: true;
   /** One sentence for docs, schema and editors. */
   readonly description: string;
   /**
@@ -120,7 +122,7 @@ const commonKeys = z.strictObject({
       "must be at most 60 lower-case letters, digits and dashes, and must not be `run` or start with `after-`",
     )
     .describe(
-      "Names the fault in reports and metrics. Default: its kind, target and mode, such as `partition-leader` or `cut-clients-follower-silence`. Modes keep their older names there: `silence` for `drop`, `refusal` for `reject`, and `break` for `truncate`.",
+      "Names the fault in reports and metrics. Default: its kind, target and mode, such as `partition-leader` or `cut-clients-follower-silence`. In these names, `drop` is `silence`, `reject` is `refusal`, `truncate` is `break`, and `lossy` is `forgetful`.",
     )
     .optional(),
   phase: z
@@ -194,7 +196,11 @@ export function faultsSchema(kinds: readonly FaultSpec[]): z.ZodType<readonly Wr
 const NO_PHASE = "";
 
 /** Fills in the defaults: names, the only measured phase, and the times from the start of the phase to its end. */
-export function plannedFaults(written: readonly WrittenFault[], phases: readonly Phase[]): readonly PlannedFault[] {
+export function plannedFaults(
+  written: readonly WrittenFault[],
+  phases: readonly Phase[],
+  kinds: readonly FaultSpec[],
+): readonly PlannedFault[] {
   const [first, ...others] = phases.filter(({ measured }) => measured);
   const defaultPhase = first === undefined || others.length > 0 ? NO_PHASE : first.name;
   const timed = written.map((fault) => {
@@ -202,7 +208,7 @@ export function plannedFaults(written: readonly WrittenFault[], phases: readonly
     const phaseMs = phases.find(({ name }) => name === phase)?.durationMs ?? 0;
     return { ...fault, phase, atMs, durationMs: durationMs ?? Math.max(0, phaseMs - atMs) };
   });
-  return withNames(timed, phases);
+  return withNames(timed, phases, kinds);
 }
 
 /** Replaces the target that each `upgrade` fault leads to. */

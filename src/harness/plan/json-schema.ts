@@ -1,4 +1,4 @@
-/** Navigates the JSON schema of a plan file, which drives aliases, suggestions and the writing of plans. */
+/** Navigates the JSON schema of a plan file, which drives suggestions, editors and the writing of plans. */
 import { z } from "zod";
 
 /** The part of JSON Schema that faultline reads. The `x-` keywords are its own, and are not shown to editors. */
@@ -6,7 +6,6 @@ export interface JsonSchema {
   readonly type?: string;
   readonly description?: string;
   readonly default?: unknown;
-  readonly deprecated?: boolean;
   readonly enum?: readonly unknown[];
   readonly properties?: Readonly<Record<string, JsonSchema>>;
   readonly required?: readonly string[];
@@ -19,8 +18,6 @@ export interface JsonSchema {
   readonly "x-duration"?: true;
   /** Whether random settings always or never have this optional one. */
   readonly "x-random"?: boolean;
-  /** Maps each alias of a map's keys, or of an enum's values, to the standard spelling. */
-  readonly "x-aliases"?: Readonly<Record<string, string>>;
 }
 
 export type SchemaNode = Readonly<Record<string, unknown>>;
@@ -40,23 +37,15 @@ export function alternativesOf(schema: JsonSchema | undefined): readonly JsonSch
   return schema === undefined ? [] : [schema, ...(schema.anyOf ?? schema.oneOf ?? []).flatMap(alternativesOf)];
 }
 
-/** The standard spelling of a key or enum value. A word that is not an alias is returned unchanged. */
-export function standardWord(schema: JsonSchema | undefined, word: string): string {
-  for (const { "x-aliases": aliases = {} } of alternativesOf(schema))
-    if (Object.hasOwn(aliases, word)) return aliases[word] as string;
-  return word;
-}
-
 /** The schema of a list's items, or undefined if `schema` allows no list. */
 export function itemsOf(schema: JsonSchema | undefined): JsonSchema | undefined {
   return alternativesOf(schema).find(({ items }) => items !== undefined)?.items;
 }
 
-/** The schema of the value under `key`, which may be an alias. Undefined if the map does not allow the key. */
+/** The schema of the value under `key`. Undefined if the map does not allow the key. */
 export function propertyOf(schema: JsonSchema | undefined, key: string): JsonSchema | undefined {
-  const name = standardWord(schema, key);
   const alternatives = alternativesOf(schema);
-  const declared = alternatives.find(({ properties = {} }) => Object.hasOwn(properties, name))?.properties?.[name];
+  const declared = alternatives.find(({ properties = {} }) => Object.hasOwn(properties, key))?.properties?.[key];
   return declared ?? alternatives.map((one) => one.additionalProperties).find((other) => typeof other === "object");
 }
 
@@ -74,4 +63,30 @@ export function isDuration(schema: JsonSchema | undefined): boolean {
   const alternatives = alternativesOf(schema);
   const takesNumbers = alternatives.some(({ type }) => type === "number" || type === "integer");
   return !takesNumbers && alternatives.some((one) => one["x-duration"] === true);
+}
+
+/** Removes faultline's own keywords, and lets free text in a list or a map go without quotes. */
+export function forEditors(schema: JsonSchema): JsonSchema {
+  const { "x-duration": _, "x-random": _random, ...plain } = schema;
+  const { properties, propertyNames, items, additionalProperties: others, anyOf, oneOf } = plain;
+  return {
+    ...plain,
+    ...(properties && { properties: mapValues(properties, forEditors) }),
+    ...(propertyNames && { propertyNames: allowingUnquoted(propertyNames) }),
+    ...(items && { items: forEditors(allowingUnquoted(items)) }),
+    ...(typeof others === "object" && { additionalProperties: forEditors(allowingUnquoted(others)) }),
+    ...(anyOf && { anyOf: anyOf.map(forEditors) }),
+    ...(oneOf && { oneOf: oneOf.map(forEditors) }),
+  };
+}
+
+/** An editor sees numbers in `{ 100: 90 }`, `{ PORT: 80 }` and `[sleep, 5]`, where faultline reads them as text. */
+function allowingUnquoted(schema: JsonSchema): JsonSchema {
+  const isFreeText =
+    schema.type === "string" && !["enum", "const", "pattern", "x-duration"].some((key) => key in schema);
+  return isFreeText ? { anyOf: [schema, { type: "number" }, { type: "boolean" }] } : schema;
+}
+
+function mapValues<From, To>(map: Readonly<Record<string, From>>, convert: (value: From) => To): Record<string, To> {
+  return Object.fromEntries(Object.entries(map).map(([key, value]) => [key, convert(value)]));
 }

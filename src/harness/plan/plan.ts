@@ -4,9 +4,9 @@ import { z } from "zod";
 import { appErrors } from "../apps/plan/apps.ts";
 import { readThresholds } from "../metrics/thresholds.ts";
 import { FINAL_PHASE } from "../model/history.ts";
+import { planPosition } from "../model/old-spellings.ts";
 import { memberCount, type Plan } from "../model/plan.ts";
 import { withWorkloadKeys } from "../model/workload-keys.ts";
-import { forEditors, standardize } from "./aliases.ts";
 import { checkErrors, defaultChecks, hasDefaultChecks } from "./checks.ts";
 import { parseLeniently } from "./coerce.ts";
 import { adviceSchema, hasCosts, ignoredSettingErrors } from "./costs.ts";
@@ -14,14 +14,14 @@ import { PlanError } from "./error.ts";
 import { faultErrors, plannedFaults, withUpgradeTargets } from "./faults.ts";
 import { refuseOtherKind } from "./file-kind.ts";
 import { validationErrorsOf } from "./issues.ts";
-import { isFields, type SchemaNode, schemaAt } from "./json-schema.ts";
+import { forEditors, isFields, type SchemaNode, schemaAt } from "./json-schema.ts";
 import { sequenceErrors } from "./phases.ts";
 import { preloadErrors, resolvedKeys } from "./preload.ts";
 import { fromStoredPlan, survivesStoring } from "./record.ts";
 import { type PlanKinds, planSchemas, pluginPaths } from "./schema.ts";
 import { type AppliedSetting, applySettings, settingAt } from "./settings.ts";
 import { whyNotLaunched } from "./target.ts";
-import { type PlanText, readPlanText, type ValidationError } from "./text.ts";
+import { type PlanText, readPlanText, standardized, type ValidationError } from "./text.ts";
 import { topologyErrors } from "./topology.ts";
 import { settingsOf, workloadErrors } from "./workloads.ts";
 import { type PlanYamlOptions, planYaml } from "./write.ts";
@@ -58,30 +58,26 @@ export function parsePlan(
   { set = [], retarget, locateUpgrade = (named) => named }: PlanEdits = {},
 ): Plan {
   const { parser, costParser, json } = planSchemas(kinds);
-  const written = readPlanText(text, file);
+  const written = standardized(readPlanText(text, file), planPosition(kinds.faults));
   refuseOtherKind(written.value, file, "plan");
   const value = withoutExtensions(fromStoredPlan(written.value, json, kinds.targets));
-  const original = standardize(value, json);
-  const asWritten = ({ path, message }: ValidationError) => ({ path: original.asWritten(path), message });
-  if (original.errors.length > 0) throw written.toError(original.errors.map(asWritten));
   const isStored = isFields(written.value) && isFields(written.value["target"]);
   const base =
     isStored && set.length > 0
       ? withoutDerived(parsePlan(text, file, randomSeed, kinds, { retarget }), (value as SchemaNode)["target"], kinds)
-      : original.value;
+      : value;
   const { value: edited, applied } = applySettings(base, set, json, (plan) => faultNames(plan, kinds));
-  const standard = standardize(retargeted(edited, retarget), json);
-  const failure = (errors: readonly ValidationError[]): Error => locatedError(errors, applied, written, asWritten);
-  if (standard.errors.length > 0) throw failure(standard.errors);
+  const final = retargeted(edited, retarget);
+  const failure = (errors: readonly ValidationError[]): Error => locatedError(errors, applied, written);
   const workloads = kinds.workloads.map(({ name }) => name);
-  const isCostPlan = hasCosts(standard.value, workloads);
-  const ignored = isCostPlan ? ignoredSettingErrors(standard.value, json, workloads) : [];
+  const isCostPlan = hasCosts(final, workloads);
+  const ignored = isCostPlan ? ignoredSettingErrors(final, json, workloads) : [];
   if (ignored.length > 0) throw failure(ignored);
-  const parsed = parseLeniently(isCostPlan ? costParser : parser, standard.value, (path) => {
+  const parsed = parseLeniently(isCostPlan ? costParser : parser, final, (path) => {
     const setting = settingAt(applied, path);
     return setting === undefined ? written.source(path) : setting.source(path.slice(setting.path.length));
   });
-  if (!parsed.success) throw failure(validationErrorsOf(parsed.error.issues, adviceSchema(standard.value, json)));
+  if (!parsed.success) throw failure(validationErrorsOf(parsed.error.issues, adviceSchema(final, json)));
   const { seed, faults, checks, plugins: _named, ...rest } = withWorkloadKeys(parsed.data, workloads);
   const { pluginFiles: plugins = [] } = kinds;
   const withoutChecks = {
@@ -89,7 +85,7 @@ export function parsePlan(
     keys: resolvedKeys(rest.keys, rest),
     members: memberCount(rest.target, rest.members),
     ...(plugins.length === 0 ? {} : { plugins }),
-    faults: withUpgradeTargets(plannedFaults(faults, rest.phases), locateUpgrade),
+    faults: withUpgradeTargets(plannedFaults(faults, rest.phases, kinds.faults), locateUpgrade),
     seed: seed ?? randomSeed(),
     checks: [],
   };
@@ -104,7 +100,6 @@ function locatedError(
   errors: readonly ValidationError[],
   applied: readonly AppliedSetting[],
   written: PlanText,
-  asWritten: (error: ValidationError) => ValidationError,
 ): PlanError {
   const lines = errors.flatMap(({ path, message }) => {
     const setting = settingAt(applied, path);
@@ -114,7 +109,7 @@ function locatedError(
   const context = applied.length === 0 ? "" : ` (with ${applied.map(({ text }) => text).join(", ")})`;
   const others = errors
     .filter(({ path }) => settingAt(applied, path) === undefined)
-    .map(({ path, message }) => asWritten({ path, message: message + context }));
+    .map(({ path, message }) => ({ path, message: message + context }));
   return new PlanError([...lines, ...(others.length === 0 ? [] : [written.toError(others).message])].join("\n"));
 }
 
@@ -122,7 +117,7 @@ function locatedError(
 function faultNames(plan: unknown, kinds: PlanKinds): readonly string[] | null {
   const { phases, faults } = plan as SchemaNode;
   const { data } = parseLeniently(planSchemas(kinds).parser, { name: "plan", phases, faults }, () => undefined);
-  return data === undefined ? null : plannedFaults(data.faults, data.phases).map(({ name }) => name);
+  return data === undefined ? null : plannedFaults(data.faults, data.phases, kinds.faults).map(({ name }) => name);
 }
 
 /**
@@ -199,7 +194,7 @@ function crossChecks(plan: Plan): ValidationError[] {
   plan.phases.forEach((phase, i) => {
     if (names.indexOf(phase.name) !== i)
       errors.push({ path: ["phases", i, "name"], message: `duplicate phase name "${phase.name}"` });
-    const recipients = typeof phase.ask === "object" ? Object.values(phase.ask) : [phase.ask];
+    const recipients = typeof phase.via === "object" ? Object.values(phase.via) : [phase.via];
     if (plan.members === 1 && recipients.includes("follower"))
       errors.push({ path: ["phases", i, "via"], message: "a single member has no followers" });
     if (phase.name === FINAL_PHASE)
@@ -211,7 +206,7 @@ function crossChecks(plan: Plan): ValidationError[] {
   return [...errors, ...preloadErrors(plan)];
 }
 
-/** The JSON schema of a plan file, for editors. It accepts aliases, and marks them as deprecated. */
+/** The JSON schema of a plan file, for editors. */
 export function planJsonSchema(kinds: PlanKinds): object {
   const { json } = planSchemas(kinds);
   return {
@@ -222,7 +217,7 @@ export function planJsonSchema(kinds: PlanKinds): object {
   };
 }
 
-/** The plan as concise YAML in standard spellings, which parses back to the same plan. */
+/** The plan as concise YAML, which parses back to the same plan. */
 export function planText(plan: Plan, kinds: PlanKinds, options?: PlanYamlOptions): string {
   return planYaml(
     hasDefaultChecks(plan, kinds) ? { ...plan, checks: [] } : plan,

@@ -4,23 +4,15 @@ import { isDeepStrictEqual } from "node:util";
 import type { z } from "zod";
 import { parseDurationMs } from "../../base/duration.ts";
 import { fixedWithinMs } from "../apps/model/checks.ts";
+import { type FaultOrigins, inOldSpelling, planPosition } from "../model/old-spellings.ts";
 import { IDLE, isFileTarget, type Plan, type Target } from "../model/plan.ts";
 import { withWorkloadNames } from "../model/workload-keys.ts";
-import { standardize } from "./aliases.ts";
-import {
-  isDuration,
-  isFields,
-  itemsOf,
-  type JsonSchema,
-  propertyOf,
-  type SchemaNode,
-  standardWord,
-} from "./json-schema.ts";
+import { isDuration, isFields, itemsOf, type JsonSchema, propertyOf, type SchemaNode } from "./json-schema.ts";
 import { formatTarget, type TargetSpecs } from "./target.ts";
 
 /**
- * Returns a stored `Plan` in plan syntax, possibly with aliases. Any other value is returned unchanged; a stored plan
- * is recognized by its `target`, which is a map. It need not be valid: that is for the schema to decide.
+ * Returns a stored `Plan` in plan syntax. Any other value is returned unchanged; a stored plan is recognized by its
+ * `target`, which is a map. It need not be valid: that is for the schema to decide.
  */
 export function fromStoredPlan(value: unknown, schema: JsonSchema, targets: TargetSpecs): unknown {
   if (!isFields(value) || !isFields(value["target"])) return value;
@@ -38,14 +30,14 @@ export function fromStoredPlan(value: unknown, schema: JsonSchema, targets: Targ
 }
 
 /**
- * The plan as bisections and suites hash it: without the fields that only restate a default or a target file. The
- * hashes that 0.3.0 stored lack these fields, and depend on the order of the others.
+ * The plan as bisections and suites hash it: in the old spellings, and without the fields that only restate a default
+ * or a target file. The hashes that 0.3.0 stored lack these fields, and depend on the order of the others.
  */
-export function withoutDerivedFields(plan: Plan): object {
+export function hashedPlan(plan: Plan, faultKinds?: FaultOrigins): object {
   const { apps, target } = plan;
   const roles = isFileTarget(target) && target.roles.map(({ settings: _, ...role }) => role);
   return {
-    ...plan,
+    ...(inOldSpelling(plan, planPosition(faultKinds)) as object),
     ...(apps && { apps: apps.map(withoutDefaultWithin) }),
     ...(roles && { target: { ...target, roles } }),
   };
@@ -125,7 +117,7 @@ function durationText(ms: number): string {
   return `${ms / size}${unit}`;
 }
 
-/** Returns a value in plan syntax without the settings that equal their default, in any spelling or unit. */
+/** Returns a value in plan syntax without the settings that equal their default, in any unit. */
 export function withoutDefaults(value: unknown, schema: JsonSchema | undefined): unknown {
   if (Array.isArray(value)) return value.map((item) => withoutDefaults(item, itemsOf(schema)));
   if (!isFields(value)) return value;
@@ -133,7 +125,7 @@ export function withoutDefaults(value: unknown, schema: JsonSchema | undefined):
     const setting = propertyOf(schema, key);
     const meaning = (one: unknown): unknown => {
       if (typeof one !== "string") return withoutDefaults(one, setting);
-      return isDuration(setting) ? parseDurationMs(one) : standardWord(setting, one);
+      return isDuration(setting) ? parseDurationMs(one) : one;
     };
     const isDefault = field === undefined || isDeepStrictEqual(meaning(field), meaning(setting?.default));
     return isDefault ? [] : [[key, withoutDefaults(field, setting)]];
@@ -147,7 +139,7 @@ export function withoutDefaults(value: unknown, schema: JsonSchema | undefined):
  */
 export function survivesStoring(settings: SchemaNode, parser: z.ZodType, schema: JsonSchema): boolean {
   try {
-    const { value } = standardize(fromStored(JSON.parse(JSON.stringify(settings)), schema), schema);
+    const value = fromStored(JSON.parse(JSON.stringify(settings)), schema);
     return [value, withoutDefaults(value, schema)].every((each) => isDeepStrictEqual(parser.parse(each), settings));
   } catch {
     return false;

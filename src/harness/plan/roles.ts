@@ -89,8 +89,8 @@ export function whyNotOnRoles(
     return "peerTls needs etcd's own flags, so it does not work on a target file";
   if (serving?.hasLeader === false && plan.topology?.leader !== undefined)
     return `topology.leader: ${serving.name} has no leader`;
-  const byRaftRole = plan.phases.find(({ ask }) =>
-    (typeof ask === "object" ? Object.values(ask) : [ask]).some(isRaftRole),
+  const byRaftRole = plan.phases.find(({ via }) =>
+    (typeof via === "object" ? Object.values(via) : [via]).some(isRaftRole),
   );
   if (serving?.hasLeader === false && byRaftRole !== undefined)
     return `phase ${byRaftRole.name}: ${serving.name} has no leader and no followers; remove \`via\``;

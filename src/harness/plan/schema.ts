@@ -19,7 +19,6 @@ import {
   WATCH_STARTS,
   WORKERS_MAX,
 } from "../model/plan.ts";
-import { withKeyAliases } from "./aliases.ts";
 import type { CheckSpec } from "./checks.ts";
 import { costsSchema } from "./costs.ts";
 import { duration } from "./duration.ts";
@@ -135,7 +134,7 @@ const phaseFields = z.strictObject({
     .optional(),
 });
 
-const phaseSchema = withKeyAliases(phaseFields, { via: "ask" }).transform((phase, context): Phase => {
+const phaseSchema = phaseFields.transform((phase, context): Phase => {
   const hasLoad = (phase.open ?? phase.closed ?? phase.mix) !== undefined;
   if (hasLoad && (phase.open === undefined) === (phase.closed === undefined)) {
     context.addIssue({ code: "custom", message: NO_LOOP });
@@ -151,13 +150,13 @@ const phaseSchema = withKeyAliases(phaseFields, { via: "ask" }).transform((phase
       : phase.open !== undefined
         ? { kind: "open", ...phase.open }
         : IDLE.loop;
-  const { name, duration: durationMs, mix = IDLE.mix, ask, measured, untilSteady, untilRequests, slices } = phase;
+  const { name, duration: durationMs, mix = IDLE.mix, via, measured, untilSteady, untilRequests, slices } = phase;
   return {
     name,
     loop,
     durationMs,
     mix,
-    ...(ask === undefined ? {} : { ask }),
+    ...(via === undefined ? {} : { via }),
     measured,
     ...(untilSteady === undefined ? {} : { untilSteadyMs: untilSteady }),
     ...(untilRequests === undefined ? {} : { untilRequests }),
@@ -267,13 +266,13 @@ const clientFields = z.strictObject({
     .optional(),
 });
 
-const clientsSchema = withKeyAliases(clientFields, { rewatchEvery: "watchAgainEvery" }).transform(
-  ({ connectionsPerMember, deadline, watchersPerMember, progressEvery, watchAgainEvery, ...rest }) => ({
+const clientsSchema = clientFields.transform(
+  ({ connectionsPerMember, deadline, watchersPerMember, progressEvery, rewatchEvery, ...rest }) => ({
     connectionsPerMember,
     deadlineMs: deadline,
     watchersPerMember,
     progressEveryMs: progressEvery,
-    watchAgainEveryMs: watchAgainEvery,
+    rewatchEveryMs: rewatchEvery,
     ...rest,
   }),
 );
@@ -397,7 +396,7 @@ interface PlanSchemas {
   readonly parser: z.ZodType<WrittenPlan>;
   /** The parser of a plan with `costs`, which has no phases. */
   readonly costParser: z.ZodType<WrittenPlan>;
-  /** The plan's JSON schema in standard spellings, including faultline's own `x-` keywords. */
+  /** The plan's JSON schema, including faultline's own `x-` keywords. */
   readonly json: JsonSchema;
 }
 

@@ -2,7 +2,7 @@
 import { stringify } from "yaml";
 import { suggestion } from "./advice.ts";
 import { PlanError } from "./error.ts";
-import { isFields, itemsOf, type JsonSchema, propertyOf, standardWord } from "./json-schema.ts";
+import { isFields, itemsOf, type JsonSchema, propertyOf } from "./json-schema.ts";
 import { type PlanText, readPlanText } from "./text.ts";
 
 type Path = readonly PropertyKey[];
@@ -76,7 +76,7 @@ export function applySettings(
         const item = edit(list[index], itemsOf(at), rest);
         return item === null ? list.toSpliced(index, 1) : list.with(index, item);
       }
-      const key = standardWord(at, steps[0] as string);
+      const key = steps[0] as string;
       const [fields, own] = [isFields(node) ? node : {}, propertyOf(at, key)];
       const before = Object.hasOwn(fields, key) ? fields[key] : undefined;
       path.push(key);

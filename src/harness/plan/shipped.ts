@@ -3,12 +3,11 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, resolve } from "node:path";
 import { nearest } from "../../base/nearest.ts";
 import { PACKAGE_FOLDER } from "../host/package.ts";
+import { OLD_PLAN } from "../model/old-spellings.ts";
 import { plansIn, STARTER_GROUP } from "./shipped-groups.ts";
 import { readPlanText } from "./text.ts";
 
 const FOLDER: string = join(PACKAGE_FOLDER, "workloads");
-/** The current names of renamed plans, by their released names. */
-const RENAMED: ReadonlyMap<string, string> = new Map([["promises", "safety"]]);
 const EXTENSION = /\.(ya?ml|json)$/i;
 
 /** A plan that comes with the package. */
@@ -60,20 +59,15 @@ export function asShipped(path: string): string | null {
 }
 
 /** The path of the shipped plan or suite with this name, or null if there is none. */
-export function shippedFile(argument: string): string | null {
-  const name = RENAMED.get(releasedName(argument) ?? "") ?? argument;
+export function shippedFile(name: string): string | null {
   const file = join(FOLDER, `${name}.yaml`);
   return /^[\w-]+(\/[\w-]+)*$/.test(name) && existsSync(file) ? file : null;
 }
 
-/**
- * The released name of a renamed plan, if `argument` is that name or the plan's former path; otherwise null. Such a
- * plan runs under its released name, by which suite histories track it.
- */
-export function releasedName(argument: string): string | null {
-  return (
-    [...RENAMED.keys()].find((name) => argument === name || resolve(argument) === join(FOLDER, `${name}.yaml`)) ?? null
-  );
+/** The present name of the shipped plan that a suite file names by its old name or path; null for any other plan. */
+export function renamedPlan(argument: string): string | null {
+  const { name, standard } = OLD_PLAN;
+  return argument === name || resolve(argument) === join(FOLDER, `${name}.yaml`) ? standard : null;
 }
 
 /** Formats the plans as aligned lines of name and description. */

@@ -1,6 +1,7 @@
 /** Reads the YAML of a plan or suite within size limits, and locates validation errors in it. */
 
 import { type Document, isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from "yaml";
+import { inStandardSpelling, type Position } from "../model/old-spellings.ts";
 import { PlanError } from "./error.ts";
 import { ALIASES_MAX, hiddenCauses, type LocatedError, structureErrors, syntaxErrors } from "./yaml-errors.ts";
 
@@ -68,6 +69,26 @@ export function readPlanText(text: string, file: string, what = "plan"): PlanTex
       return refuse([...hints, ...places], hints.length + errors.length);
     },
   };
+}
+
+/**
+ * A file in the standard spellings, whose errors name and point at what the file has. Throws `PlanError` if it has both
+ * spellings of a key.
+ */
+export function standardized(written: PlanText, position: Position): PlanText {
+  const oldKeys = new Map<string, string>();
+  const errors: ValidationError[] = [];
+  const value = inStandardSpelling(written.value, position, (path, oldKey, hasBoth) => {
+    oldKeys.set(path.join("."), oldKey);
+    const message = `an older spelling of ${String(path.at(-1))}, which is also set; remove one of them`;
+    if (hasBoth) errors.push({ path, message });
+  });
+  const asWritten = (path: ValidationError["path"]): ValidationError["path"] =>
+    path.map((step, i) => oldKeys.get(path.slice(0, i + 1).join(".")) ?? step);
+  const toError: PlanText["toError"] = (some) =>
+    written.toError(some.map(({ path, message }) => ({ path: asWritten(path), message })));
+  if (errors.length > 0) throw toError(errors);
+  return { value, source: (path) => written.source(asWritten(path)), toError };
 }
 
 function toValue(document: Document.Parsed, file: string): unknown {

@@ -2,7 +2,6 @@
 import { Document, isCollection, isPair, visit, type YAMLMap, type YAMLSeq } from "yaml";
 import { withNames } from "../model/fault-names.ts";
 import type { Phase, Plan, PlannedFault } from "../model/plan.ts";
-import { standardize } from "./aliases.ts";
 import { isFields, type JsonSchema, propertyOf, type SchemaNode } from "./json-schema.ts";
 import { fromStoredPlan, withoutDefaults } from "./record.ts";
 import type { TargetSpecs } from "./target.ts";
@@ -38,7 +37,7 @@ export function planYaml(
     checks: checks.length > 0 ? checks : undefined,
     seed: seeded ? seed : undefined,
   };
-  const { value } = standardize(fromStoredPlan(stored, schema, targets), schema);
+  const value = fromStoredPlan(stored, schema, targets);
   const document = new Document(withoutEmptySections(withoutDefaults(value, schema) as SchemaNode, schema));
   visit(document, {
     Map(key, map) {

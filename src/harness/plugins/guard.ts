@@ -81,6 +81,7 @@ export function guardFault(kind: FaultKind): FaultKind {
   ] as const;
   return {
     ...withHooks(kind, `fault ${kind.name}`, hooks),
+    isOfPlugin: true,
     ...(kind.ranges && { ranges: guardRanges(kind.ranges, `fault ${kind.name}`) }),
     async inject(settings, context) {
       const undo = (step: () => Promise<void>): void => context.undo(() => settle("undo", step));

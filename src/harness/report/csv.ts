@@ -34,7 +34,7 @@ export function csvText(rows: readonly Row[]): string {
 /** Writes the files into the folder of a finished run, and returns their paths. Throws as `readRun` does. */
 export function writeCsv(folder: string): readonly string[] {
   const run = readRun(folder);
-  const metrics = metricsOf(run.samples, readVerdict(folder)).filter(({ aliasOf }) => aliasOf === undefined);
+  const metrics = metricsOf(run.samples, readVerdict(folder));
   const tables = {
     metrics: [
       ["metric", "value", "unit", "samples", "caveat"],

@@ -9,6 +9,7 @@ import { shellWord } from "../../base/shell-word.ts";
 import { TextError } from "../../base/text.ts";
 import { displayName, readTextFile, STANDARD_INPUT } from "../../env/node/text-files.ts";
 import { refuseUntrustedApps, withAppsIn } from "../apps/plan/apps.ts";
+import { withStandardMeasures } from "../model/old-spellings.ts";
 import { isFileTarget, type Plan, type Target } from "../model/plan.ts";
 import { defaultChecks } from "../plan/checks.ts";
 import { PlanError } from "../plan/error.ts";
@@ -19,7 +20,7 @@ import { type PlanOverrides, withOverrides, withThresholds } from "../plan/overr
 import { parsePlan, pluginsNamedIn } from "../plan/plan.ts";
 import { refuseRedacted, secretsInSetting } from "../plan/secrets.ts";
 import { isSet } from "../plan/settings.ts";
-import { noSuchPlan, releasedName, shippedFile } from "../plan/shipped.ts";
+import { noSuchPlan, shippedFile } from "../plan/shipped.ts";
 import { formatTarget, readTarget } from "../plan/target.ts";
 import { PLAN_MAX_BYTES, readPlanText } from "../plan/text.ts";
 import { messageOf, PluginError } from "../plugins/error.ts";
@@ -79,8 +80,7 @@ export async function loadPlanFile(argument: string, options: PlanFileOptions = 
   if (file === null) throw new PlanError(noSuchPlan(argument));
   const text = options.text ?? (await readInputFile(file));
   const { plan, ...rest } = await loadPlanText(text, displayName(file), dirname(file), options);
-  const alias = file === shippedFile(argument) ? releasedName(argument) : null;
-  return { plan: { ...withTestedBuild(plan, file), name: alias ?? plan.name }, ...rest };
+  return { plan: withTestedBuild(plan, file), ...rest };
 }
 
 /** Like `loadPlanFile`, for a plan's text. `name` identifies it in errors; plugin paths are relative to `folder`. */
@@ -182,7 +182,7 @@ export async function readThresholdFile(file: string): Promise<readonly string[]
     throw written.toError([{ path: [misspelt], message: "unknown setting; did you mean thresholds?" }]);
   if (!Array.isArray(thresholds) || !thresholds.every((one) => typeof one === "string"))
     throw new PlanError(`${displayName(file)}: expected a list, with lines such as "- put.steady.p99 < 50ms"`);
-  return thresholds;
+  return thresholds.map(withStandardMeasures);
 }
 
 /** The file that `loadPlanFile` reads for `argument`, or null if there is none. */

@@ -9,15 +9,7 @@ import { samplesNeeded } from "../metrics/percentiles.ts";
 import { directionWarnings, typoWarnings } from "../metrics/threshold-typos.ts";
 import { readThresholds } from "../metrics/thresholds.ts";
 import { formatCount, formatRoughDuration, plural } from "../model/format.ts";
-import {
-  HEALTHY,
-  joinMetricName,
-  type MetricName,
-  OPEN_LOOP,
-  splitMetricName,
-  standardName,
-  WHOLE_RUN,
-} from "../model/metric.ts";
+import { HEALTHY, joinMetricName, type MetricName, OPEN_LOOP, splitMetricName, WHOLE_RUN } from "../model/metric.ts";
 import { type Plan, RATE_MAX, roleOf } from "../model/plan.ts";
 import { hasStatusLeader } from "../model/roles.ts";
 import { isSide } from "../model/sides.ts";
@@ -100,7 +92,7 @@ export function trackedMetricWarnings(metrics: readonly string[], plan: Plan, re
 }
 
 function lackOf(figure: string, plan: Plan, registry: Registry, setting: SettingText): Lack | null {
-  const metric = splitMetricName(standardName(figure));
+  const metric = splitMetricName(figure);
   if (metric === null) return null;
   const role = roleOf(plan.target);
   if (metric.what === "cluster" && !isOfApplication(figure) && role !== undefined && !hasStatusLeader(role))

@@ -12,6 +12,7 @@ import type { AccountEntry } from "../model/account.ts";
 import type { RunEvent } from "../model/events.ts";
 import { isSystemError } from "../model/exit.ts";
 import { withNames } from "../model/fault-names.ts";
+import { inStandardSpelling, planPosition, REPLACEABLE_FAULT } from "../model/old-spellings.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
 import type { ServerSamples } from "../model/server.ts";
@@ -26,6 +27,7 @@ import { VERDICT } from "./formats/verdict.ts";
 import { RunFileError } from "./run-file-error.ts";
 import { typedEvent, typedVerdict } from "./upgrade/causes.ts";
 import { typedSamples } from "./upgrade/qualifiers.ts";
+import { standardCommand, standardVerdict } from "./upgrade/spellings.ts";
 
 /** The names of the files in a run folder, from which every stage after the load can be repeated. */
 export const RUN_FILES = {
@@ -131,7 +133,10 @@ export function readShrunkPlanText(folder: string): string | null {
 }
 
 export function readPlan(folder: string): Plan {
-  const plan = withStoredWorkloadKeys(readJson(folder, RUN_FILES.plan, PLAN_OUTLINE) as Plan);
+  const stored = withStoredWorkloadKeys(readJson(folder, RUN_FILES.plan, PLAN_OUTLINE) as Plan);
+  // Only loading the plugins would tell whether one of them has replaced that fault.
+  const kinds = stored.plugins === undefined ? [] : [{ name: REPLACEABLE_FAULT, isOfPlugin: true } as const];
+  const plan = inStandardSpelling(stored, planPosition(kinds));
   // Release f09421d did not store fault names.
   return { ...plan, faults: withNames(plan.faults, plan.phases) };
 }
@@ -159,7 +164,8 @@ export function readAppRecords(folder: string, { apps = [] }: Plan): readonly Ap
 }
 
 export function readSamples(folder: string): Samples {
-  return typedSamples(readJson(folder, RUN_FILES.samples, SAMPLES));
+  const samples = typedSamples(readJson(folder, RUN_FILES.samples, SAMPLES));
+  return { ...samples, command: standardCommand(samples.command) };
 }
 
 /** Returns null for a run of release 2d1094b or earlier, which did not sample the server. */
@@ -185,7 +191,7 @@ export function readOptionalServer(folder: string): OptionalServer {
 }
 
 export function readVerdict(folder: string): Verdict {
-  return typedVerdict(readJson(folder, RUN_FILES.verdict, VERDICT));
+  return standardVerdict(typedVerdict(readJson(folder, RUN_FILES.verdict, VERDICT)));
 }
 
 export function jsonLines(values: readonly unknown[]): string {

@@ -8,6 +8,7 @@ import { requireConfined } from "./confined-path.ts";
 import { parseAppended } from "./formats/format.ts";
 import { SUITE_RUN } from "./formats/suite-run.ts";
 import { typedSuiteRun } from "./upgrade/causes.ts";
+import { standardSuiteRun } from "./upgrade/spellings.ts";
 
 /** The suite history: one line per suite run, oldest first, next to the folders of the runs. */
 export const SUITE_HISTORY_FILE = "history.jsonl";
@@ -39,7 +40,7 @@ export function readSuiteHistory(reportsDir: string): SuiteHistory {
     if (line.trim() === "") return;
     const suiteRun = parseAppended(line, SUITE_RUN);
     if (suiteRun === null) unreadableLines.push(i + 1);
-    else suiteRuns.push(typedSuiteRun(suiteRun));
+    else suiteRuns.push(standardSuiteRun(typedSuiteRun(suiteRun)));
   });
   return { suiteRuns, unreadableLines };
 }

@@ -6,7 +6,7 @@ import { displayName, STANDARD_INPUT } from "../../env/node/text-files.ts";
 import type { Target } from "../model/plan.ts";
 import { mustKeepPromises, whyPromisesLess } from "../plan/concessions.ts";
 import { PlanError } from "../plan/error.ts";
-import { noSuchSuite, shippedFile } from "../plan/shipped.ts";
+import { noSuchSuite, renamedPlan, shippedFile } from "../plan/shipped.ts";
 import { readTarget } from "../plan/target.ts";
 import { isFile } from "../plugins/files.ts";
 import { orRefusal } from "../run/fit/load.ts";
@@ -122,8 +122,10 @@ function findSuite(argument: string): string | null {
 function finderIn(folder: string, options: LoadSuiteOptions): PlanFinder {
   return async (target, request) => {
     const beside = join(folder, request.argument);
+    // Only the plan is renamed: the entry keeps its name, by which the history and `known` refer to it.
+    const named = isFile(request.argument) ? request.argument : (renamedPlan(request.argument) ?? request.argument);
     // The run gets this as an argument, and a file may be named like an option, such as `--trust`.
-    const argument = pathArgument(isFile(beside) ? beside : request.argument);
+    const argument = pathArgument(isFile(beside) ? beside : named);
     const found = await orRefusal(planOn(target, { ...request, argument }, options));
     return found instanceof Error ? (found.message.split("\n", 1)[0] as string) : found;
   };

@@ -45,7 +45,7 @@ test("each command takes the latest run that it can work on", (t) => {
 
 test("shrink takes a run that has only missed a threshold if --check names it, and otherwise only points to it", (t) => {
   const reports = reportsWith(t, { "20200101-000000-a": PASSED });
-  const missed = verdictWith(planWith(["put.run.longest < 1s"]), { "put.run.max": 2 });
+  const missed = verdictWith(planWith(["put.run.max < 1s"]), { "put.run.max": 2 });
   writeFileSync(join(reports, "20200101-000000-a/verdict.json"), JSON.stringify(missed));
   assert.equal(chosen(t, reports, shrinkableRun("put.run.max")), "20200101-000000-a");
   const unasked = shrinkableRun(undefined, (folder) => `shrink ${folder}`);

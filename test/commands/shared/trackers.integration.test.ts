@@ -26,12 +26,12 @@ function exportedBy(folder: string, ...args: string[]) {
   return { status, stderr, bencher, perfdash };
 }
 
-test("merge writes a suite run's metrics under their standard names, in each tracker's units", async (t) => {
+test("merge writes a suite run's metrics in each tracker's units", async (t) => {
   const fake = fakeSuiteRunner(t);
   fake.startMs = Date.now();
   const figures = [
     { name: "put.steady.p99", value: 5e6, unit: "ns", better: "lower" },
-    { name: "put.steady.p999", value: 8e6, unit: "ns", better: "lower" },
+    { name: "put.steady.p99.9", value: 8e6, unit: "ns", better: "lower" },
     { name: "put@n1.steady.errors", value: 0.25, unit: "share", better: "lower" },
   ];
   await fake.run(await suiteOf(SUITE), () => ({ figures }));
@@ -63,7 +63,7 @@ test("a command that is refused leaves no earlier metrics behind", (t) => {
 });
 
 test("both formats have each metric of a run exactly once, and an interrupted run has none", () => {
-  const { length } = metricsOf(EXAMPLE.samples, EXAMPLE.verdict).filter(({ aliasOf }) => aliasOf === undefined);
+  const { length } = metricsOf(EXAMPLE.samples, EXAMPLE.verdict);
   const exported = exportedOfRun(EXAMPLE, EXAMPLE.plan);
   const bencher = JSON.parse(bencherJson(exported));
   const values = [

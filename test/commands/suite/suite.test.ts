@@ -52,8 +52,8 @@ test("a suite that cannot run, or would check nothing, is rejected with the posi
     /^4:14 thresholds\.0: unknown metric "put\.stedy\.p99"; did you mean put\.steady\.p99/,
   );
   assert.match(
-    await errorOf(`${head}plans: [steady]\nfigures: [put.stedy.p99]\n`),
-    /^4:11 figures\.0: .* did you mean put\.steady\.p99/,
+    await errorOf(`${head}plans: [steady]\nmetrics: [put.stedy.p99]\n`),
+    /^4:11 metrics\.0: .* did you mean put\.steady\.p99/,
   );
   assert.match(
     await errorOf(`${head}plans: [steady]\nknown: [{ target: ts, plan: steady, check: lease }]\n`),
@@ -124,10 +124,9 @@ test("older spellings of keys mean the same as the standard ones, but cannot be 
     ["plans: [{ plan: steady, metrics: [], figures: [] }]", /plans\.0\.figures: an older spelling of metrics/],
     ["plans: [steady]\nkeep: { suiteRuns: 1, nights: 1 }", /keep\.nights: an older spelling of suiteRuns/],
     ["plans: [steady]\nkeep: { failuresPerKind: 1, failedOfAKind: 1 }", /older spelling of failuresPerKind/],
-    ["plans: [steady]\nmetrics: [put.stedy.p99]", /^4:11 metrics\.0: .* did you mean put\.steady\.p99/],
+    ["plans: [steady]\nfigures: [put.stedy.p99]", /^4:11 figures\.0: .* did you mean put\.steady\.p99/],
     ["plans: [steady]\nfigurs: []", /figurs: unknown setting; the settings here are name, /],
   ] as const)
     assert.match(await errorOf(`${head}${lines}\n`), message);
-  const { properties } = suiteJsonSchema() as { properties: Record<string, { deprecated?: true }> };
-  assert.deepEqual([properties["metrics"]?.deprecated, properties["figures"]?.deprecated], [undefined, true]);
+  assert.doesNotMatch(JSON.stringify(suiteJsonSchema()), /"(figures|nights|failedOfAKind|promises)"/);
 });

@@ -112,7 +112,7 @@ test("timeouts count as slow requests, and an interrupted run has no metrics", a
 test("the main metrics are the default, and the thresholds' are always shown", () => {
   const main = ["request.steady.p50", "request.steady.p99", "request.steady.cpu", "request.run.errors"];
   assert.deepEqual(chooseMetrics([planWith()]), main);
-  assert.deepEqual(chooseMetrics([planWith("thresholds=put.run.p99.5 < 1s")], ["put.run.rate"]), [
+  assert.deepEqual(chooseMetrics([planWith("thresholds=put.run.p99.5 < 1s")], ["put.run.throughput"]), [
     "put.run.p99.5",
     "put.run.throughput",
   ]);

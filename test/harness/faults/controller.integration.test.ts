@@ -173,7 +173,14 @@ test("a fault that cannot be injected or verified is recorded as unproven", { ti
   await eventually(toxics);
   await toxiproxy.reset();
   assert.match((await leaking)[0]?.unverified?.reason ?? "", /^\d+ bytes leaked from n1 to n2, /);
-  const settings = { between: "members", of: null, way: null, delayMs: 100, jitterMs: 0, kilobytesPerSecond: null };
+  const settings = {
+    between: "members",
+    member: null,
+    direction: null,
+    delayMs: 100,
+    jitterMs: 0,
+    kilobytesPerSecond: null,
+  };
   const latency = { ...partition(0, 1, "slow"), fault: { kind: "latency", ...settings } };
   const [unmeasured] = await run([latency], signal);
   assert.equal(unmeasured?.unverified?.cause, "no-effect");
@@ -193,7 +200,7 @@ test("without traffic counters, a partition is verified by the proxy's configura
   const { run, toxiproxy, toxics } = await control(t);
   toxiproxy.traffic = async () => null;
   const { signal } = new AbortController();
-  for (const as of ["silence", "refusal"]) {
+  for (const as of ["drop", "reject"]) {
     const fault = { kind: "partition", isolate: "leader", as };
     assert.equal((await run([{ ...partition(0, 1), fault }], signal))[0]?.unverified, null);
   }
@@ -352,12 +359,15 @@ test("an injection records its consequence, unless the clients may not be talkin
   assert.deepEqual(await consequenceOf({ ...cut, isolate: ["n1", "n2"] }), { members: ["n3"] });
   assert.equal((await consequenceOf({ ...cut, isolate: "majority" })).members.length, 2);
   const oneWay = { effect: "cut", receivers: { n1: ["n2"], n3: ["n2"] } };
-  assert.deepEqual(await consequenceOf({ ...cut, way: "in" }), { demands: "floor", links: oneWay });
+  assert.deepEqual(await consequenceOf({ ...cut, direction: "in" }), { demands: "floor", links: oneWay });
   const links = { effect: "unreliable", receivers: { ...oneWay.receivers, n2: ["n1", "n3"] } };
-  for (const unsteady of [{ everyMs: 1000 }, { as: "break" }])
+  for (const unsteady of [{ everyMs: 1000 }, { as: "truncate" }])
     assert.deepEqual(await consequenceOf({ ...cut, ...unsteady }), { demands: "floor", links });
-  assert.deepEqual(await consequenceOf({ kind: "cut-clients", member: "n2", as: "refusal" }), { clients: ["n2"] });
+  assert.deepEqual(await consequenceOf({ kind: "cut-clients", member: "n2", as: "reject" }), { clients: ["n2"] });
   Object.assign(cluster, { roles: new Map(["etcd", "proxy"].map((role) => [role, cluster])) });
   assert.equal(await consequenceOf(cut), undefined);
-  assert.deepEqual(await consequenceOf({ kind: "nemesis", kinds: { "cut-clients": 1 }, eachMs: 1, restMs: 1000 }), {});
+  assert.deepEqual(
+    await consequenceOf({ kind: "nemesis", kinds: { "cut-clients": 1 }, faultDurationMs: 1, quietPeriodMs: 1000 }),
+    {},
+  );
 });

@@ -54,8 +54,8 @@ test("a member that two faults pause is resumed once, when the second has healed
 test("a proxy that is blocked by two faults reopens when the second has healed", { timeout }, async (t) => {
   const { cluster, toxiproxy } = await fakeCluster(t);
   const closed = async () => (await toxiproxy.proxies()).filter(({ enabled }) => !enabled).length;
-  const leader = begin({ kind: "partition", isolate: "leader", as: "refusal" }, cluster, 1);
-  const majority = begin({ kind: "partition", isolate: "majority", as: "refusal" }, cluster, 2);
+  const leader = begin({ kind: "partition", isolate: "leader", as: "reject" }, cluster, 1);
+  const majority = begin({ kind: "partition", isolate: "majority", as: "reject" }, cluster, 2);
   await Promise.all([leader.effect, majority.effect]);
   assert.equal(await closed(), 6);
   await majority.heal();

@@ -42,12 +42,11 @@ test("lists count by their size, so that large ones reach the limit before they 
   assert.deepEqual(reached, ["1 MiB of lists"]);
 });
 
-test("a released plugin can still record calls, and ask whether there is room", () => {
+test("a plugin learns from recording a call whether there is room", () => {
   const recorder = new Recorder(NAMES, { limits: { leaseRecords: 1 } });
   const grant = { ...REQUEST, type: "lease", lease: "1", action: "grant" } as const;
   assert.equal(recorder.call({ ...REQUEST, type: "call", client: 0, request: { kind: "range", key: "a" } }), true);
   assert.equal(recorder.other({ ...REQUEST, type: "list", request: LIST }), true);
-  assert.deepEqual([recorder.lease(grant), recorder.full, recorder.hasRoomForWorkloads], [true, false, true]);
-  assert.deepEqual([recorder.lease(grant), recorder.full, recorder.hasRoomForWorkloads], [false, true, false]);
+  assert.deepEqual([recorder.lease(grant), recorder.lease(grant)], [true, false]);
   assert.equal(recorder.lists().calls.length, 1);
 });

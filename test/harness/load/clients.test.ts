@@ -12,8 +12,8 @@ test("a spare gets requests only while it is connected; a disconnected initial m
     isDrained: () => false,
     link: member === "n3" ? spare : { connection: null },
   }));
-  const picks = (ask: "any" | "leader" | "follower", leader: string | null): string =>
-    [0, 1, 2, 3, 4, 5].map((sequence) => clientPicker(clients, { ask }, leader)(0, sequence)).join("");
+  const picks = (via: "any" | "leader" | "follower", leader: string | null): string =>
+    [0, 1, 2, 3, 4, 5].map((sequence) => clientPicker(clients, { via }, leader)(0, sequence)).join("");
   assert.deepEqual(
     [picks("any", null), picks("follower", "n1"), picks("leader", "n3")],
     ["010011", "111111", "010101"],

@@ -193,8 +193,8 @@ function assertInOrder(events: readonly WatchEventRecord[]): void {
 }
 
 test("a phase can send only to the leader or only to followers, as of its start", async () => {
-  const withSetting = (ask: "leader" | "follower" | "any"): Phase => ({ ...closed, name: ask, durationMs: 30, ask });
-  const each: Phase = { ...open, name: "each", ask: { put: "follower", delete: "leader" } };
+  const withSetting = (via: "leader" | "follower" | "any"): Phase => ({ ...closed, name: via, durationMs: 30, via });
+  const each: Phase = { ...open, name: "each", via: { put: "follower", delete: "leader" } };
   const phases = [withSetting("leader"), withSetting("follower"), withSetting("any"), each];
   let leader: string | null = "n2";
   const changes = { plan: { ...plan, phases }, leader: async () => leader };
@@ -451,7 +451,7 @@ function opened(driver: LoadDriver): readonly WatcherRecord[] {
 }
 
 test("each watch that starts at the oldest revision receives all events from there on", async () => {
-  const clients = { ...plan.clients, watchAgainEveryMs: 20, watchFrom: "oldest" } as const;
+  const clients = { ...plan.clients, rewatchEveryMs: 20, watchFrom: "oldest" } as const;
   await withDriver(
     async ({ driver, server }) => {
       await driver.runPhase(closed);

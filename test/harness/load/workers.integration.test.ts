@@ -62,7 +62,7 @@ function distinct<Value>(values: readonly Value[]): Value[] {
 }
 
 test("workers send the plan's load into one ordered, linearizable history", async (t) => {
-  const toLeader: Phase = { ...open, name: "leader", durationMs: 20, ask: "leader" };
+  const toLeader: Phase = { ...open, name: "leader", durationMs: 20, via: "leader" };
   const phases = [open, toLeader, endless];
   const { driver, abort, events, threads, operations, verdict } = await start(t, 2, phases);
   assert.equal(threads.length, 2);

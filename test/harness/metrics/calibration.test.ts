@@ -339,7 +339,7 @@ test("a threshold is refused if its share exceeds 100 %, or if its interval can 
     "";
   assert.match(errorOf("request.run.hit-rate > 150%"), /at most 100%/);
   assert.equal(errorOf("request.run.hit-rate >= 100%"), "");
-  assert.equal(errorOf("request.run.unanswered < 101%"), "");
+  assert.equal(errorOf("request.run.errors < 101%"), "");
   assert.match(errorOf("request.run.warm-cpu < 1ms", { durationMs: 33_999 }), /after the first 30s/);
   assert.equal(errorOf("request.run.warm-cpu < 1ms", { durationMs: 34_000 }), "");
   assert.match(errorOf("request.cut.warm-cpu < 1ms", { durationMs: 60_000 }), /after the first 30s/);

@@ -216,9 +216,9 @@ test("every metric has a unique SUBJECT.INTERVAL.MEASURE name", () => {
   );
   assert.equal(new Set(metrics.map(({ name }) => name)).size, metrics.length);
   for (const line of [
-    "put.steady.rate 10 per-second 30 higher",
+    "put.steady.throughput 10 per-second 30 higher",
     `put.steady.p50 ${MS} ns 30 lower`,
-    "put.f1.unanswered 0.5 share 20 lower",
+    "put.f1.errors 0.5 share 20 lower",
     `put.f1.outage ${1100 * MS} ns 20 lower`,
     `put.run.outage ${1100 * MS} ns 100 lower`,
     "get-serializable.f1.staleness 7 ns 6 lower",
@@ -365,7 +365,7 @@ test("wherever runs are compared, a timeout counts as a request that took the fu
   for (const metrics of [withTimeouts(reported, samples, plan), paired]) {
     const ms = (measure: string, among = metrics): number =>
       Math.round((among.find(({ name }) => name === `put.steady.${measure}`)?.value ?? 0) / MS);
-    assert.deepEqual([ms("p50"), ms("p99"), ms("longest"), ms("mean")], [10, 2000, 2000, 85]);
+    assert.deepEqual([ms("p50"), ms("p99"), ms("max"), ms("mean")], [10, 2000, 2000, 85]);
     assert.equal(ms("outage"), ms("outage", reported));
     assert.deepEqual([ms("p50", reported), ms("max", reported)], [1, 10]);
   }
@@ -374,7 +374,7 @@ test("wherever runs are compared, a timeout counts as a request that took the fu
 test("in a threshold a timeout is slower than any limit", () => {
   const timedOut = "missed: 95 of 100 requests timed out";
   assert.deepEqual(
-    evaluate({ ok: 5, timeout: 95 }, "put.steady.p50 < 1h", "request.run.mean < 1h", "put.steady.longest < 1h"),
+    evaluate({ ok: 5, timeout: 95 }, "put.steady.p50 < 1h", "request.run.mean < 1h", "put.steady.max < 1h"),
     [timedOut, timedOut, timedOut],
   );
   assert.deepEqual(evaluate({ timeout: 20 }, "put.steady.p50 < 1h"), ["missed: 20 of 20 requests timed out"]);
@@ -398,7 +398,7 @@ test("in a threshold errors do not count as fast, and a successful minority cann
 
 test("a threshold can name any percentile, and reports how many samples it needs", () => {
   assert.deepEqual(
-    evaluate({ ok: 114 }, "put.steady.p75 < 1s", "put.run.p12.5 < 1s", "put.steady.p99 < 1s", "put.steady.p999 < 1s"),
+    evaluate({ ok: 114 }, "put.steady.p75 < 1s", "put.run.p12.5 < 1s", "put.steady.p99 < 1s", "put.steady.p99.9 < 1s"),
     [
       "met: 86",
       "met: 15",
@@ -437,7 +437,6 @@ test("all classes together, the whole run and the members' memory have metrics, 
   const metrics = metricsOf(samplesOf(input(FAULT, { cpu }), records), { staleness: [] });
   const expected = {
     "put.run.errors": 0.2,
-    "put.run.unanswered": 0.2,
     "put.run.throughput": 8,
     "get-serializable.run.throughput": 10,
     "request.run.throughput": 100 / 12,

@@ -30,7 +30,7 @@ test("a stall is a caveat of the timed measures of its own intervals", () => {
 });
 
 test("a latency that only stalled requests miss is inconclusive", () => {
-  for (const text of ["put.run.p99 < 1s", "put@n2.healthy.longest < 1s", "watch.run.mean < 10ms"]) {
+  for (const text of ["put.run.p99 < 1s", "put@n2.healthy.max < 1s", "watch.run.mean < 10ms"]) {
     const { verdict, evidence } = gated(frozen(4), text);
     assert.deepEqual([verdict, evidence.cause], ["inconclusive", "host-stall"], text);
   }

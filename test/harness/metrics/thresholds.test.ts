@@ -37,12 +37,12 @@ function parsed(text: string): Threshold {
 
 test("a plan's metric names are known before it runs", () => {
   for (const name of [
-    "get-serializable.most-reads.rate",
+    "get-serializable.most-reads.throughput",
     "get-serializable.run.staleness",
     "get-serializable.most-reads.staleness",
     "put.steady.p99",
     "put.partition-leader.outage",
-    "put.after-partition-leader.unanswered",
+    "put.after-partition-leader.errors",
     "put.run.outage",
     "request.partition-leader.cpu",
     "watch.steady.p50",
@@ -60,8 +60,8 @@ test("thresholds are parsed in the units of their metrics", () => {
     limit: 50e6,
   });
   assert.equal(parsed("put.partition-leader.outage <= 1m30s").limit, 90e9);
-  assert.equal(parsed("put.partition-leader.unanswered < 0.5 %").limit, 0.005);
-  assert.equal(parsed("put.steady.rate >= 1,000/s").limit, 1000);
+  assert.equal(parsed("put.partition-leader.errors < 0.5 %").limit, 0.005);
+  assert.equal(parsed("put.steady.throughput >= 1,000/s").limit, 1000);
   assert.equal(parsed("request.steady.cpu < 80us").limit, 80_000);
   assert.equal(parsed("member.run.memory < 1.5 GiB").limit, 1.5 * 2 ** 30);
   assert.equal(parsed("member.steady.memory < 200MB").limit, 200e6);
@@ -72,7 +72,7 @@ test("an invalid threshold's error suggests the nearest metric or the missing un
   const errorOf = (text: string) => String(parseThreshold(text, known));
   assert.match(errorOf("put.stedy.p99 < 5ms"), /unknown metric "put.stedy.p99"; did you mean put.steady.p99\?/);
   assert.match(errorOf("put.steady.p99 < 50"), /put\.steady\.p99: "50" is not a duration: add the unit, 50s or 50ms/);
-  assert.match(errorOf("put.steady.unanswered < 0.3"), /"0.3" is not a percentage; write, for example, 30%/);
+  assert.match(errorOf("put.steady.errors < 0.3"), /"0.3" is not a percentage; write, for example, 30%/);
   assert.match(errorOf("put.steady.p99"), /is not a threshold; write, for example/);
   assert.match(errorOf("put.stedy.p97 < 5ms"), /did you mean put\.steady\.p97\?/);
   assert.match(errorOf("put.steady.avg < 5ms"), /; put\.steady has throughput, errors, p50, .*mean, max, outage$/);
@@ -101,11 +101,8 @@ test("a subject that the plan does not send names its workload, and no similar s
 
 test("a threshold on an absent metric is inconclusive, never a pass", () => {
   const metric = (name: string, value: number): Metric => ({ name, value, unit: "ns", samples: 5, better: "lower" });
-  const texts = ["put.steady.p99 < 50ms", "put.steady.p50 < 5ms", "put.steady.longest < 5ms", "put.steady.p50 > 5ms"];
-  const results = evaluateThresholds(texts.map(parsed), [
-    metric("put.steady.p50", 5e6),
-    metric("put.steady.longest", 4e6),
-  ]);
+  const texts = ["put.steady.p99 < 50ms", "put.steady.p50 < 5ms", "put.steady.max < 5ms", "put.steady.p50 > 5ms"];
+  const results = evaluateThresholds(texts.map(parsed), [metric("put.steady.p50", 5e6), metric("put.steady.max", 4e6)]);
   assert.deepEqual(
     results.map(({ verdict, value }) => [verdict, value]),
     [

@@ -75,7 +75,7 @@ test("a plan with leases and pauses parses, and invalid lease settings are rejec
     count: 64,
     ttlSeconds: 3,
     keepAliveEveryMs: 400,
-    through: "every",
+    via: "every",
     abandon: false,
   });
   assert.deepEqual(plan.faults[0]?.fault, { kind: "pause", member: "leader" });
@@ -193,7 +193,7 @@ test("a fault starts and ends with its phase by default", () => {
 test("a latency's settings are parsed, and invalid combinations are rejected", () => {
   const ofLatency = (settings: string): object | undefined =>
     faultsOf(`latency: { ${settings} }, phase: steady`).map(({ name, fault }) => ({ name, ...fault }))[0];
-  const defaults = { kind: "latency", of: null, way: null, jitterMs: 0, kilobytesPerSecond: null };
+  const defaults = { kind: "latency", member: null, direction: null, jitterMs: 0, kilobytesPerSecond: null };
   assert.deepEqual(ofLatency("between: members, delay: 20ms, jitter: 2ms"), {
     ...defaults,
     name: "latency-members",
@@ -205,8 +205,8 @@ test("a latency's settings are parsed, and invalid combinations are rejected", (
     ...defaults,
     name: "latency-members-follower-out",
     between: "members",
-    of: "follower",
-    way: "out",
+    member: "follower",
+    direction: "out",
     delayMs: 0,
     kilobytesPerSecond: 1250,
   });
@@ -250,17 +250,17 @@ test("a plan can have weighted value sizes, a rate ramp, and a phase that target
   assert.equal(changed("valueBytes: 256", "valueBytes: 1_000").keys.valueBytes, 1000);
   const ramp = changed("ratePerSecond: 2400,", "ratePerSecond: 100, to: 2400, steps: 4,");
   assert.deepEqual(ramp.phases[3]?.loop, { kind: "open", ratePerSecond: 100, arrivals: "poisson", to: 2400, steps: 4 });
-  assert.equal(changed("name: steady\n", "name: steady\n    via: leader\n").phases[3]?.ask, "leader");
+  assert.equal(changed("name: steady\n", "name: steady\n    via: leader\n").phases[3]?.via, "leader");
   const each = changed("name: steady\n", "name: steady\n    via: { put: follower }\n");
-  assert.deepEqual(each.phases[3]?.ask, { put: "follower" });
+  assert.deepEqual(each.phases[3]?.via, { put: "follower" });
   assert.deepEqual(
     parsePlan(planText(each, BUILT_IN), "p", () => 7, BUILT_IN),
     each,
   );
   const alone = quickstart.replace("members: 3", "members: 1").replace(/faults:\n[\s\S]*?\n\n/, "");
-  for (const ask of ["follower", "{ put: follower }"])
+  for (const via of ["follower", "{ put: follower }"])
     assert.throws(
-      () => parsePlan(alone.replace("name: steady\n", `name: steady\n    via: ${ask}\n`), "w", () => 7, BUILT_IN),
+      () => parsePlan(alone.replace("name: steady\n", `name: steady\n    via: ${via}\n`), "w", () => 7, BUILT_IN),
       /phases\.3\.via: a single member has no followers/,
     );
   for (const [from, to, line] of [

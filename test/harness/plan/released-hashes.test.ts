@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { questionHash } from "../../../src/harness/reproduce/bisect/bisect.ts";
+import { questionHashes } from "../../../src/harness/reproduce/bisect/bisect.ts";
 import { digestOf } from "../../../src/harness/suite/run/digest.ts";
 import { temporaryDirectory } from "../cluster/support.ts";
 
@@ -28,14 +28,17 @@ function planOf(written) {
 }
 
 test("a bisection asks the question that its record holds", () => {
-  const options = { question: { failure: null }, plan: planOf(WRITTEN), good: { kind: "ts" } };
-  assert.equal(questionHash("a", "b", options), "ac9127cfbc24cbe79ad3a9a0cc99af349596a6311d07544285f060a3678e54ac");
+  const options = { question: { failure: null }, plan: planOf(WRITTEN), good: { kind: "ts" }, registry: BUILT_IN };
+  assert.equal(
+    questionHashes("a", "b", options)[0],
+    "ac9127cfbc24cbe79ad3a9a0cc99af349596a6311d07544285f060a3678e54ac",
+  );
 });
 
 test("a suite keeps its digest", (t) => {
   const target = join(temporaryDirectory(t), "target.yaml");
   writeFileSync(target, JSON.stringify(TARGET_FILE));
-  const entries = [{ target: "own", plan: planOf({ ...WRITTEN, target }) }];
+  const entries = [{ target: "own", registry: BUILT_IN, plan: planOf({ ...WRITTEN, target }) }];
   const known = [{ target: "own", plan: "p", check: "lease" }];
   assert.equal(digestOf({ entries, known }), "0a883feb0880decf");
 });

@@ -11,7 +11,7 @@ const PLAN = `name: mine
 seed: 1
 flags: { snapshot-count: 100 }
 phases:
-  - { name: v1.2, open: &rate { ratePerSecond: 100 }, duration: 5s, mix: { put: 1 }, ask: leader }
+  - { name: v1.2, open: &rate { ratePerSecond: 100 }, duration: 5s, mix: { put: 1 }, via: leader }
   - { name: steady, open: *rate, duration: 10s, mix: { put: 1 } }
 faults:
   - { partition: { isolate: leader }, phase: steady, at: 2s, duration: 1s }
@@ -34,8 +34,7 @@ test("a setting gives the plan that the same edit of the file gives", async () =
     ["api={}", "seed: 1", "seed: 1\napi: {}"],
     ["phases.steady.open.ratePerSecond=7", "*rate", "{ ratePerSecond: 7 }"],
     ["phases.v1.2.duration=9s", "5s", "9s"],
-    ["phases.0.via=follower", "ask: leader", "via: follower"],
-    ["phases.0.ask=follower", "ask: leader", "via: follower"],
+    ["phases.0.via=follower", "via: leader", "via: follower"],
     ["faults.wan.latency.delay=20ms", "5ms", "20ms"],
     ["faults.partition-leader.duration=3s", "duration: 1s", "duration: 3s"],
     ["faults.partition-leader=null", /.*partition.*\n/, ""],

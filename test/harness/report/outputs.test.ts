@@ -32,7 +32,7 @@ function verdictOf(kind: VerdictKind, more: Partial<VerdictInput> = {}) {
 }
 
 const broken = detailedOutcome(
-  gate(verdictOf("invalid"), [threshold("missed"), threshold("inconclusive", "put.steady.p999")]),
+  gate(verdictOf("invalid"), [threshold("missed"), threshold("inconclusive", "put.steady.p99.9")]),
   readSamples(FOLDER),
 );
 
@@ -68,7 +68,7 @@ test("JUnit has a test for the run and for each check and threshold; an inconclu
     xml,
     /classname="faultline.checks" name="linearizable" time="1.500"><failure message="[^"]+ &lt;all&gt;, gone">&lt;\/failure&gt; &amp; &lt;b&gt;/,
   );
-  assert.match(xml, /classname="faultline.thresholds" name="put.steady.p999 &lt; 50ms" time="0.000"><error /);
+  assert.match(xml, /classname="faultline.thresholds" name="put.steady.p99.9 &lt; 50ms" time="0.000"><error /);
   assert.match(xml, /name="run" time="[1-9]\d*\.\d+"><\/testcase>/);
   assert.ok(!/\p{Cs}|\0/u.test(xml));
 });

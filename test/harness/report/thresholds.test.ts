@@ -42,7 +42,7 @@ test("a limit is drawn only on its own quantity, and over its own time", () => {
     ["put.partition.p95", "latency", []],
     ["put@hit.partition.p99", "latency", []],
     ["list.partition.p99", "latency", []],
-    ["put.partition.rate", "throughput", [5, 8]],
+    ["put.partition.throughput", "throughput", [5, 8]],
     ["put.partition.throughput", "throughput-closed", []],
     ["put.run.throughput", "throughput", []],
     ["request.partition.throughput", "throughput", []],

@@ -137,7 +137,7 @@ test("a build that cannot change the size of its WAL segments says so", async ()
 test("a reversed comparison and a limit in minutes get a warning, unless they may be meant", async () => {
   const on = (...texts: string[]) => said(`thresholds=${JSON.stringify(texts)}`);
   assert.match(await on("put.run.p50 > 100ms"), /did you mean put.run.p50 < 100ms\?$/);
-  assert.match(await on("put.run.rate <= 10/s"), /did you mean put.run.rate >= 10\/s\?$/);
+  assert.match(await on("put.run.throughput <= 10/s"), /did you mean put.run.throughput >= 10\/s\?$/);
   for (const metric of ["put.run.p50", "watch.run.max", "put.run.outage", "request.run.cpu"])
     assert.match(await on(`${metric} < 100m`), /in minutes: did you mean 100ms\?$/);
   assert.match(await on("put.run.p50 < 100s"), /check its unit$/);

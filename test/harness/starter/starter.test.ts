@@ -74,7 +74,7 @@ test("the plan has the cluster's mix, sizes, keys, watchers and leases, from all
   assert.deepEqual([plan.members, plan.keys.count, plan.keys.valueBytes], [3, 5000, 1000]);
   assert.deepEqual([plan.clients.watchersPerMember, plan.clients.watchedKeys], [10, 333]);
   const leases = { count: 90, ttlSeconds: 9, keepAliveEveryMs: 3000, replaceEveryMs: 30_000 };
-  assert.deepEqual(plan["leases"], { ...leases, through: "any", abandon: false });
+  assert.deepEqual(plan["leases"], { ...leases, via: "any", abandon: false });
   assert.deepEqual(planOf(member("1")), plan);
   assert.match(starterPlan("p", observedLoad([member("1")])), /1 of 3 members.*Unknown: the other members' clients/s);
 });

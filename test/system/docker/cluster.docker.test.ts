@@ -135,7 +135,7 @@ test("a cluster in containers: labels, ports, isolation, faults and cleanup", {
 
   await t.test("latency can be added to peer links and to client links, as with processes", async () => {
     for (const between of ["members", "clients"]) {
-      const settings = { between, of: null, way: null, delayMs: 100, jitterMs: 0, kilobytesPerSecond: null };
+      const settings = { between, member: null, direction: null, delayMs: 100, jitterMs: 0, kilobytesPerSecond: null };
       const { effect, trips, heal } = begin({ kind: "latency", ...settings }, cluster);
       assert.equal(await (await effect).prove(), null);
       assert.ok(Object.values(trips.get("during") ?? {}).every((ns) => (ns ?? 0) >= 200e6));

@@ -34,7 +34,7 @@ test("etcd-ts in a container supports slow, lossy and full disks, and leaves no 
   const key = Buffer.from("kept");
 
   const slow = begin({ kind: "disk", is: "slow", member: "all", syncMs: 60 }, cluster);
-  const lossy = begin({ kind: "disk", is: "forgetful", member: "all" }, cluster);
+  const lossy = begin({ kind: "disk", is: "lossy", member: "all" }, cluster);
   const [slowed, dropping] = await Promise.all([slow.effect, lossy.effect]);
   await kv().put({ key, value: key }, { timeoutMs: timeout });
   assert.equal(await slowed.verifyAtEnd?.(), null);

@@ -112,7 +112,7 @@ test("a deleted pod and one that runs out of memory are not retried, and make th
 test("a suite's timed runs enter the history from a node of their own, and are marked as noisy on shared ones", async (t) => {
   const [file, out] = [join(workspace.folder, "suite.yaml"), join(workspace.folder, "suite")];
   const suite = "name: own\nbudget: 5m\nmustFail: null\nplans: [{ plan: small.yaml, metrics: [put.p.p50] }]\n";
-  writeFileSync(file, `${suite}thresholds: [put.p.rate > 1000000]`);
+  writeFileSync(file, `${suite}thresholds: [put.p.throughput > 1000000]`);
   const shared = await resultOf(inPods(t, 2, "suite", file, "--out", out, "--shared-nodes"));
   assert.deepEqual([shared.code, shared.shards], [0, ["shard 1/1 finished"]], shared.log);
   assert.deepEqual([shared.json.runs[0].figures.length, shared.json.runs[0].noisyFigures.length], [0, 1]);

@@ -32,8 +32,7 @@ function appContext(context: FaultContext, app: string): AppContext {
 /** Makes a fault of members, whose setting `key` selects them, act on instances if its settings have `app`. */
 export function alsoOnApps(kind: BuiltInFault, affects: "process" | "links", key = "member"): BuiltInFault<Settings> {
   const errorsOf = (settings: Settings, plan: Plan): readonly ValidationError[] => {
-    // `latency` stores its `member` under the released key `of`.
-    const { app, [key]: choice = settings["of"] } = settings;
+    const { app, [key]: choice } = settings;
     if (app === undefined)
       return isInstanceChoice(choice)
         ? [{ path: [key], message: "requires `app`" }]

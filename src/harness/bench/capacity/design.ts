@@ -7,7 +7,7 @@ import { samplesNeeded } from "../../metrics/percentiles.ts";
 import { typoWarnings } from "../../metrics/threshold-typos.ts";
 import { parseThreshold, readThresholds } from "../../metrics/thresholds.ts";
 import { maxValueBytes } from "../../model/data-set.ts";
-import { percentileOf, splitMetricName, standardName } from "../../model/metric.ts";
+import { percentileOf, splitMetricName } from "../../model/metric.ts";
 import type { Phase, Plan, PlannedFault } from "../../model/plan.ts";
 import type { Threshold } from "../../model/threshold.ts";
 import { defaultChecks } from "../../plan/checks.ts";
@@ -42,7 +42,7 @@ interface StepLimits {
 
 /** Whether a threshold demands a throughput. It cannot hold at low rates, so it applies to the search's result. */
 export function isRequirement({ figure, comparison }: Pick<Threshold, "figure" | "comparison">): boolean {
-  return comparison.startsWith(">") && standardName(figure).endsWith(".throughput");
+  return comparison.startsWith(">") && figure.endsWith(".throughput");
 }
 
 /**
@@ -117,7 +117,7 @@ export class Design {
     const limits = usable.filter((threshold) => !isRequirement(threshold));
     const inverted = limits.find(({ comparison }) => comparison.startsWith(">"));
     if (inverted !== undefined) throw new PlanError(`${inverted.text}: only a throughput can have a lower bound`);
-    const coversErrors = limits.some(({ figure }) => /^request\..+\.errors$/.test(standardName(figure)));
+    const coversErrors = limits.some(({ figure }) => /^request\..+\.errors$/.test(figure));
     const added = [...(limits.length === 0 ? [DEFAULT_THRESHOLD] : []), ...(coversErrors ? [] : [ERROR_THRESHOLD])];
     this.thresholds = [...new Set([...usable.map(({ text }) => text), ...added])];
     this.warnings = typoWarnings(usable, plan);
@@ -194,7 +194,7 @@ export class Design {
 
 /** The number of requests in a step that gives a threshold enough samples. */
 function requestsFor({ figure }: Threshold, { plan, phase }: Load): number {
-  const { what = "", place, measure = "" } = splitMetricName(standardName(figure)) ?? {};
+  const { what = "", place, measure = "" } = splitMetricName(figure) ?? {};
   const perRequest = samplesPerRequest({ what }, phase, plan) || 1;
   // A metric with a place, such as one side of a fault, may get the samples of only one member.
   const parts = place === undefined ? 1 : plan.members;

@@ -5,7 +5,7 @@ import { MEASURES, measureOf } from "../../metrics/measures.ts";
 import { latenciesOf } from "../../metrics/percentiles.ts";
 import type { Limiter, ResourceUse } from "../../model/capacity.ts";
 import { cpuLimitOf } from "../../model/cores.ts";
-import { splitMetricName, standardName } from "../../model/metric.ts";
+import { splitMetricName } from "../../model/metric.ts";
 import { isExternal, type Plan } from "../../model/plan.ts";
 import type { MachineEnvironment, Samples } from "../../model/samples.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
@@ -110,7 +110,7 @@ function hasGeneratorFallenBehind({ phase, samples, missed, onlyDropped, timeout
   return missed.some(({ figure, limit, value }) => {
     // A generator that stalls for a good part of the timeout expires requests whose responses it has not read yet.
     if (measureOf(figure) === MEASURES.errors) return (delays.get("max") ?? 0) >= timeoutNs * DELAY_SHARE.ofLimit;
-    const delayNs = delays.get(splitMetricName(standardName(figure))?.measure ?? "") ?? 0;
+    const delayNs = delays.get(splitMetricName(figure)?.measure ?? "") ?? 0;
     // A percentile that fell on a timeout has no value, but took at least that long.
     return delayNs >= limit * DELAY_SHARE.ofLimit && delayNs >= (value ?? timeoutNs) * DELAY_SHARE.ofValue;
   });

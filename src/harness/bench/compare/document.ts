@@ -3,7 +3,6 @@
 import { join } from "node:path";
 import type { StopSignal } from "../../model/events.ts";
 import { formatDuration, NO_VALUE } from "../../model/format.ts";
-import { standardName } from "../../model/metric.ts";
 import { decideOutcome, headlineOf, interruptEvidence } from "../../model/outcome.ts";
 import { THRESHOLD_STATUS } from "../../model/threshold.ts";
 import { asShown } from "../../model/wording.ts";
@@ -55,7 +54,7 @@ export async function saveComparison(
 export function comparisonDocument(comparison: Comparison, bisect?: string): ResultDocument {
   const { run, outcome, command, judged, thresholds, pairs, startedAt, interrupted, diagnosis } = comparison;
   const names = namesOf(comparison);
-  const others = comparison.others.filter(({ figure }) => figure === standardName(figure));
+  const { others } = comparison;
   const mainOthers = others.filter(({ figure }) => /\.(p50|p99|max|errors)$/.test(figure));
   const measured = judged.filter((one) => one.pairs > 0);
   const head = comparisonHead(comparison, bisect);

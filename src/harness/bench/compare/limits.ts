@@ -34,7 +34,7 @@ export function comparedName(metric: string, phase: Phase): string {
   return metric.replace(`.${OPEN_LOOP}.`, `.${metricScopeOf(phase)}.`);
 }
 
-/** The metrics of a pair's runs, with their units. `metricsOf` decides whether older spellings are included. */
+/** The metrics of a pair's runs, with their units. `metricsOf` lists those of a plan. */
 export function comparedMetrics(
   plan: Plan,
   phase: Phase,
@@ -69,7 +69,7 @@ export function withDefaultLimits(plan: Plan, phase: Phase, explicit: readonly L
   ];
   const percentages = explicit.filter(({ factor }) => factor === undefined);
   const tested = [
-    ...defaults.filter(({ figure }) => !percentages.some((one) => standardName(one.figure) === figure)),
+    ...defaults.filter(({ figure }) => !percentages.some((one) => one.figure === figure)),
     ...percentages,
   ];
   return [
@@ -95,7 +95,7 @@ export function readLimits(texts: readonly string[], plan: Plan, phase: Phase): 
   const read = texts.map((text) => {
     const limit = parseLimit(text, phase, known);
     if (typeof limit === "string") return limit;
-    const key = `${standardName(limit.figure)} ${limit.factor === undefined ? "%" : "x"}`;
+    const key = `${limit.figure} ${limit.factor === undefined ? "%" : "x"}`;
     const isRepeated = seen.has(key);
     seen.add(key);
     return isRepeated ? `${limit.figure} has two limits` : limit;
@@ -122,7 +122,7 @@ function parseLimit(text: string, phase: Phase, known: ReadonlyMap<string, Metri
     return `this plan has no metric "${written}"${close === null ? "" : `; did you mean ${close}?`}`;
   }
   if (!isComparable(name)) return `${name} cannot be compared: only latency, CPU, capacity and memory can`;
-  const limit = { text: text.trim(), figure: known.has(name) ? name : standardName(name), required: true };
+  const limit = { text: text.trim(), figure: standardName(name), required: true };
   if (suffix === "x") {
     const factor = Number(amount);
     if (sign !== "" || factor < FACTOR.min || factor > FACTOR.max)

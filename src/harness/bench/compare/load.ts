@@ -4,7 +4,7 @@ import { samplesPerSecond } from "../../metrics/expected-samples.ts";
 import { planMetrics } from "../../metrics/known.ts";
 import { samplesNeeded } from "../../metrics/percentiles.ts";
 import { withNames } from "../../model/fault-names.ts";
-import { splitMetricName, standardName } from "../../model/metric.ts";
+import { splitMetricName } from "../../model/metric.ts";
 import { isIdle, type Phase, type Plan } from "../../model/plan.ts";
 
 const CONCURRENCY = { warmUp: 30, capacity: 60 } as const;
@@ -80,7 +80,7 @@ export function measuredMs(plan: Plan, phase: Phase, ratePerSecond: number, metr
 
 /** The time in which the load gives a metric `margin` times the samples that it needs. 0 if their rate is unknown. */
 export function samplingMs(plan: Plan, phase: Phase, ratePerSecond: number, metric: string, margin = 1): number {
-  const { what = "", measure = "" } = splitMetricName(standardName(metric)) ?? {};
+  const { what = "", measure = "" } = splitMetricName(metric) ?? {};
   const rate = samplesPerSecond({ what }, atRate(phase, ratePerSecond), plan);
   return rate === 0 ? 0 : (1000 * margin * samplesNeeded(measure)) / rate;
 }

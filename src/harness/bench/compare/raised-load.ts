@@ -4,7 +4,7 @@
  */
 import type { KubernetesPlan } from "../../load/kinds/kubernetes/api-server.ts";
 import { LIST_MIN_MS } from "../../load/kinds/kubernetes/kind.ts";
-import { percentileOf, splitMetricName, standardName } from "../../model/metric.ts";
+import { percentileOf, splitMetricName } from "../../model/metric.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import { isWorkloadSubject } from "../../model/timings.ts";
@@ -41,7 +41,7 @@ export function withRaisedLoad(
 
 /** Null if the limit has its samples, or would lack them even under the highest load. */
 function shortageOf(limit: Limit, { plan, phase }: ComparedPlan, longestMs: number): Shortage | null {
-  const { what = "", measure = "" } = splitMetricName(standardName(limit.figure)) ?? {};
+  const { what = "", measure = "" } = splitMetricName(limit.figure) ?? {};
   const needed = samplingMs(plan, phase, fixedRate(phase, []), limit.figure) / longestMs;
   if (percentileOf(measure) === null || needed < 1 || needed > FACTOR_MAX) return null;
   return { limit, subject: what, factor: Math.min(FACTOR_MAX, needed * SAMPLES_MARGIN) };

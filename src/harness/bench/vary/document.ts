@@ -3,7 +3,7 @@
 import { measureOf } from "../../metrics/measures.ts";
 import { type Caveat, inComparison } from "../../model/caveats.ts";
 import { capitalize, formatChange, formatMetric, NO_VALUE, plural } from "../../model/format.ts";
-import { type MetricUnit, standardName } from "../../model/metric.ts";
+import type { MetricUnit } from "../../model/metric.ts";
 import { headlineOf, statusOf } from "../../model/outcome.ts";
 import type { ValueQualifier } from "../../model/qualifiers.ts";
 import { nextStepsOf } from "../../report/document/head.ts";
@@ -119,7 +119,7 @@ function pageProof(result: VaryResult): readonly Block[] {
   const { combinations, metrics } = result;
   const thresholds = combinations.flatMap(({ runs }) => runs.flatMap((run) => run.thresholds ?? []));
   const missedFirst = [...thresholds.filter(({ verdict }) => verdict === "missed"), ...thresholds];
-  const limited = missedFirst.flatMap(({ figure }) => metrics.filter(({ name }) => name === standardName(figure)));
+  const limited = missedFirst.flatMap(({ figure }) => metrics.filter(({ name }) => name === figure));
   const shown = [...new Set([...limited, ...notableMetrics(metrics), ...metrics])].slice(0, HEAD_CHARTS_MAX);
   if (shown.length === 0) return [];
   const captions = shown.map((metric) => extremesText(metric, combinations) ?? "");
@@ -187,7 +187,7 @@ export function varyCharts(result: VaryResult): readonly MetricChart[] {
   const paths = Object.keys(combinations[0]?.settings ?? {}).join(", ");
   const thresholds = combinations.flatMap(({ runs }) => runs[0]?.thresholds ?? []);
   return metrics.map((metric) => {
-    const limits = thresholds.flatMap(({ figure, limit }) => (standardName(figure) === metric.name ? limit : []));
+    const limits = thresholds.flatMap(({ figure, limit }) => (figure === metric.name ? limit : []));
     return {
       title: qualifiersOf(metric).length === 0 ? metric.name : `${metric.name} (see the caveat)`,
       caption: `By ${paths}; ${metric.better} is better. ${chartLegend(result)} ${measureOf(metric.name)?.definition ?? ""}`,

@@ -48,7 +48,7 @@ export interface MetricSummary extends Pick<Metric, "name" | "unit" | "better"> 
  * `PlanError` if none of the plans has one of `given`.
  */
 export function chooseMetrics(plans: readonly Plan[], given: readonly string[] = []): readonly string[] {
-  const gated = plans.flatMap((plan) => readThresholds(plan).thresholds.map(({ figure }) => standardName(figure)));
+  const gated = plans.flatMap((plan) => readThresholds(plan).thresholds.map(({ figure }) => figure));
   const known = new Map(plans.flatMap((plan) => [...knownMetrics(plan)]));
   const unknown = given.find(
     (name) => !knownBeside(name, known).has(standardName(name)) && !gated.includes(standardName(name)),

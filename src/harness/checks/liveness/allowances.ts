@@ -1,7 +1,7 @@
 /** Finds the share of errors that a plan allows for a shape of request in an interval. */
 import { type Interval, slugOf } from "../../metrics/intervals.ts";
 import { MIX } from "../../model/account.ts";
-import { HEALTHY, OPEN_LOOP, standardName, WHOLE_RUN } from "../../model/metric.ts";
+import { HEALTHY, OPEN_LOOP, WHOLE_RUN } from "../../model/metric.ts";
 import type { Threshold } from "../../model/threshold.ts";
 import type { ErrorRate } from "./error-rates.ts";
 
@@ -31,7 +31,7 @@ export function limitOf(
     names.map((name) => `${what}.${name}.errors`),
   );
   const own = allowances.thresholds.filter(
-    ({ figure, comparison }) => comparison.startsWith("<") && metrics.includes(standardName(figure)),
+    ({ figure, comparison }) => comparison.startsWith("<") && metrics.includes(figure),
   );
   return Math.max(ERROR_RATE_MAX, ...own.map(({ limit }) => limit));
 }

@@ -38,7 +38,7 @@ export const COMPACT_WATCH: BuiltInFault = instanceFault({
       ...peerLinks(instance, to),
       ...peerLinks(to, instance),
     ]);
-    const cut = new Cut(context, "silence", links);
+    const cut = new Cut(context, "drop", links);
     return await onUsedLinks(cluster, async () => {
       await cut.place();
       return {

@@ -40,7 +40,7 @@ export const CUT_CLIENTS: BuiltInFault<CutClients> = {
       {
         name: LAGGING_CLIENT,
         settings: (_, member) => ({ member }),
-        isIn: ({ as }) => as === "silence",
+        isIn: ({ as }) => as === "drop",
         holdsItself: true,
       },
     ],

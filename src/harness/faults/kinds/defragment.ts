@@ -3,7 +3,6 @@
 import { z } from "zod";
 import { DEFRAGMENTATION } from "../../model/activities.ts";
 import { FLOOR, MAINTENANCE, QUEUED_MAINTENANCE } from "../../model/consequence.ts";
-import { withKeyAliases } from "../../plan/aliases.ts";
 import { duration } from "../../plan/duration.ts";
 import { allOf, Maintenance } from "../admin/maintenance.ts";
 import { EXPLAINS } from "../explanations.ts";
@@ -13,12 +12,12 @@ import { interruptDefragmentation } from "../members/interrupt-defragmentation.t
 import { isOften, OFTEN_MS, Operator, type RepeatSettings } from "../members/operator.ts";
 
 interface Defragment extends RepeatSettings {
-  readonly together?: number | undefined;
+  readonly concurrency?: number | undefined;
   readonly interrupt?: boolean | undefined;
 }
 
-const settings: z.ZodType<Defragment> = withKeyAliases(
-  z.strictObject({
+const settings: z.ZodType<Defragment> = z
+  .strictObject({
     every: duration.prefault("1s").describe("Interval between defragmentations."),
     concurrency: z
       .int()
@@ -38,9 +37,8 @@ const settings: z.ZodType<Defragment> = withKeyAliases(
           "Kill the member while it writes the new file, restart it, and defragment it again. Needs the runtime `process`, and a store of several megabytes.",
       })
       .optional(),
-  }),
-  { concurrency: "together" },
-).transform(({ every, ...rest }) => ({ everyMs: every, ...rest }));
+  })
+  .transform(({ every, ...rest }) => ({ everyMs: every, ...rest }));
 
 /** Go etcd blocks all requests while it rewrites its database file. */
 export const DEFRAGMENT: BuiltInFault<Defragment> = {
@@ -71,27 +69,27 @@ export const DEFRAGMENT: BuiltInFault<Defragment> = {
     const why = initial.role === undefined ? (whyNoDiskFault?.("inspect") ?? null) : "a target file does not name them";
     return why === null ? null : `\`interrupt\` must see the members' files, but ${why}`;
   },
-  async inject({ everyMs, together, interrupt }, context) {
+  async inject({ everyMs, concurrency, interrupt }, context) {
     const operator = new Operator(context);
     const maintenance = new Maintenance(context, operator);
     let freedBytes = 0;
     const defragment = async (member: string): Promise<void> => {
-      const freed = await maintenance.defragment(member, together);
+      const freed = await maintenance.defragment(member, concurrency);
       freedBytes += Math.max(0, freed);
       context.metric({ name: "freed", value: freedBytes, unit: "bytes" });
     };
     const description =
-      together === undefined
+      concurrency === undefined
         ? `a member is defragmented every ${everyMs} ms, round-robin`
         : `all members are defragmented concurrently every ${everyMs} ms`;
     const rotation = operator.rotation("response");
     const effect = operator.repeating({ what: "defragmentation", everyMs, description, rotation }, async (member) => {
       if (interrupt === true) await interruptDefragmentation(member, operator, context);
-      const members = together === undefined ? [member] : await rotation.serving();
+      const members = concurrency === undefined ? [member] : await rotation.serving();
       await context.maintain(() => allOf(members.map(defragment)));
       await context.maintain(() => compareHashes(context, { skipsSilent: true }));
     });
     if (interrupt === true) return { ...effect, consequence: FLOOR };
-    return { ...effect, consequence: (together ?? 1) > 1 ? QUEUED_MAINTENANCE : MAINTENANCE };
+    return { ...effect, consequence: (concurrency ?? 1) > 1 ? QUEUED_MAINTENANCE : MAINTENANCE };
   },
 };

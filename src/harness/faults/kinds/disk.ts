@@ -10,7 +10,6 @@ import type { Syncs } from "../../cluster/disk-faults.ts";
 import { nominalWritesPerSecond } from "../../cluster/disks/write-limit.ts";
 import { FLOOR } from "../../model/consequence.ts";
 import { plural } from "../../model/format.ts";
-import { enumWithAliases, standardValue } from "../../plan/aliases.ts";
 import { duration } from "../../plan/duration.ts";
 import { bytesPerSecond, type Draw, type Hold } from "../../plan/ranges.ts";
 import { FLOOR_TEXT } from "../explanations.ts";
@@ -21,7 +20,7 @@ import { whyNoData } from "../members/data.ts";
 import { isDown, keepDown } from "../members/down.ts";
 import { meanSyncMetric, type SlowedMember, wasBlockedByLimit, whyNotDelayed } from "../members/slow-syncs.ts";
 
-const DISK_MODES = { full: "full", slow: "slow", lossy: "forgetful" } as const;
+const DISK_MODES = ["full", "slow", "lossy"] as const;
 /** Default disk size. Go etcd preallocates two WAL segments of 64 MB each at startup. */
 const MEGABYTES = 192;
 const SYNC_MS = 100;
@@ -40,7 +39,7 @@ interface Start {
 }
 
 interface DiskFault {
-  readonly is: (typeof DISK_MODES)[keyof typeof DISK_MODES];
+  readonly is: (typeof DISK_MODES)[number];
   readonly member: MembersChoice;
   readonly syncMs?: number | undefined;
   readonly megabytes?: number | undefined;
@@ -48,9 +47,11 @@ interface DiskFault {
 
 const settings: z.ZodType<DiskFault> = z
   .strictObject({
-    is: enumWithAliases(DISK_MODES).describe(
-      "`full`: no free space. `slow`: each fsync is delayed. `lossy`: the member is killed when the fault ends, and its unsynced writes are dropped.",
-    ),
+    is: z
+      .enum(DISK_MODES)
+      .describe(
+        "`full`: no free space. `slow`: each fsync is delayed. `lossy`: the member is killed when the fault ends, and its unsynced writes are dropped.",
+      ),
     member: someMembers,
     sync: duration.describe("Delay added to each fsync of a slow disk. Default: `100ms`.").optional(),
     megabytes: z
@@ -109,13 +110,13 @@ export const DISK: BuiltInFault<DiskFault> = {
   }),
   refuse({ is }, { whyNoDiskFault }) {
     const why = whyNoDiskFault?.(is) ?? null;
-    return why === null ? null : `no ${standardValue(DISK_MODES, is)} disk: ${why}`;
+    return why === null ? null : `no ${is} disk: ${why}`;
   },
   validate: validateMember,
   async inject({ is, member, syncMs = SYNC_MS }, context) {
     const members = await chooseMembers(member, context);
     const diskName = `the disk of ${member === "all" ? "every member" : membersText(member, members)}`;
-    const effects = { full, slow, forgetful: lossy };
+    const effects = { full, slow, lossy };
     return { members, ...(await effects[is](members, diskName, context, syncMs)) };
   },
 };

@@ -16,7 +16,6 @@ import { formatDuration } from "../../model/format.ts";
 import { MEMBER_ROLES } from "../../model/plan.ts";
 import { traitsOf } from "../../model/store-traits.ts";
 import { isSiteChoice } from "../../model/topology.ts";
-import { withKeyAliases } from "../../plan/aliases.ts";
 import { linkDuration, roundKeepingPositive } from "../../plan/duration.ts";
 import { ELECTION_TIMEOUT_MS } from "../../plan/effective-settings.ts";
 import { bytesPerSecond, type Draw, type Hold } from "../../plan/ranges.ts";
@@ -65,8 +64,8 @@ interface Latency extends LinkSelection, Delay {
   readonly everyMs?: number;
 }
 
-const settings: z.ZodType<Latency> = withKeyAliases(
-  z.strictObject({
+const settings: z.ZodType<Latency> = z
+  .strictObject({
     ...SELECTION_FIELDS,
     between: SELECTION_FIELDS.between
       .optional()
@@ -90,22 +89,29 @@ const settings: z.ZodType<Latency> = withKeyAliases(
       .describe("Bandwidth limit per connection and direction (1 KB is 1,000 bytes)."),
     every,
     app: optionalApp,
-  }),
-  { member: "of", direction: "way" },
-).transform(({ app, between, delay, jitter, every: everyMs, ...written }, context): Latency => {
-  const reject = (path: string, message: string) => context.addIssue({ code: "custom", path: [path], message });
-  if (between === undefined && app === undefined) reject("between", "required (one of members, clients)");
-  // An instance's links all lead to members.
-  const rest = { ...(app === undefined ? { between: between ?? "members" } : { app, between: "members" }), ...written };
-  if (delay === 0 && rest.kilobytesPerSecond === null) reject("delay", "required unless kilobytesPerSecond is set");
-  if (delay > DELAY_MAX_MS) reject("delay", `must be at most ${DELAY_MAX_MS / 1000}s`);
-  // Release 0.6.0 rounded both to whole milliseconds. Its plans stay valid, with the jitter limited to the delay.
-  const isValidIfRounded =
-    Math.round(jitter) <= Math.round(delay) && (Math.round(delay) > 0 || rest.kilobytesPerSecond !== null);
-  if (jitter > delay && !isValidIfRounded) reject("jitter", "must be at most the delay");
-  refineSelection(rest, context);
-  return { ...rest, delayMs: delay, jitterMs: Math.min(jitter, delay), ...(everyMs === undefined ? {} : { everyMs }) };
-});
+  })
+  .transform(({ app, between, delay, jitter, every: everyMs, ...written }, context): Latency => {
+    const reject = (path: string, message: string) => context.addIssue({ code: "custom", path: [path], message });
+    if (between === undefined && app === undefined) reject("between", "required (one of members, clients)");
+    // An instance's links all lead to members.
+    const rest = {
+      ...(app === undefined ? { between: between ?? "members" } : { app, between: "members" }),
+      ...written,
+    };
+    if (delay === 0 && rest.kilobytesPerSecond === null) reject("delay", "required unless kilobytesPerSecond is set");
+    if (delay > DELAY_MAX_MS) reject("delay", `must be at most ${DELAY_MAX_MS / 1000}s`);
+    // Release 0.6.0 rounded both to whole milliseconds. Its plans stay valid, with the jitter limited to the delay.
+    const isValidIfRounded =
+      Math.round(jitter) <= Math.round(delay) && (Math.round(delay) > 0 || rest.kilobytesPerSecond !== null);
+    if (jitter > delay && !isValidIfRounded) reject("jitter", "must be at most the delay");
+    refineSelection(rest, context);
+    return {
+      ...rest,
+      delayMs: delay,
+      jitterMs: Math.min(jitter, delay),
+      ...(everyMs === undefined ? {} : { everyMs }),
+    };
+  });
 
 const SLOW_PEERS: Hold<Latency> = {
   settings: (draw, member) => ({
@@ -197,7 +203,7 @@ export const LATENCY: BuiltInFault<Latency> = {
     const toxics = toxicsOf(latency, isPrecise).map((toxic) => links.map(placed(toxic, name)));
     for (const each of toxics) await addToxics(context, each);
     // A quorum can avoid one link or site, and the sites' own round trips could pass for the delay.
-    const isAvoidable = isOneLink(latency.between) || isSiteChoice(latency.of);
+    const isAvoidable = isOneLink(latency.between) || isSiteChoice(latency.member);
     const isProvenByTraffic = isAvoidable || (await mayReadLocally(latency, context));
     const needsCounters = isProvenByTraffic || context.topology !== undefined;
     const whyNoTraffic = needsCounters ? await watchTraffic(links, context.toxiproxy) : null;
@@ -314,12 +320,12 @@ async function roundTripMeter(
   chosen: readonly string[],
   { cluster, prng }: FaultContext,
 ): Promise<(ended: AbortSignal) => Promise<RoundTrips>> {
-  const { between, way, delayMs } = latency;
+  const { between, direction, delayMs } = latency;
   const bytes = transferBytes(latency);
   const isClients = between === "clients" || isAppCluster(cluster);
   // A leader receives large payloads only as forwarded proposals, so its inbound bandwidth is probed through a
   // follower.
-  const isForwarded = way === "in" && bytes > 0 && chosen.includes((await cluster.leader())?.member ?? "");
+  const isForwarded = direction === "in" && bytes > 0 && chosen.includes((await cluster.leader())?.member ?? "");
   const probed = cluster.members.filter(({ name }) => chosen.includes(name) !== isForwarded);
   const urls = isAppCluster(cluster)
     ? cluster.linkUrlsOf(chosen[0] as string)
@@ -348,9 +354,9 @@ function transferBytes({ kilobytesPerSecond }: Latency): number {
 
 /** The lower bound on a round trip under this fault. A slow host only adds to it. */
 function minRoundTripNs(latency: Latency): number {
-  const { way, delayMs, jitterMs, kilobytesPerSecond } = latency;
+  const { direction, delayMs, jitterMs, kilobytesPerSecond } = latency;
   const transferMs = kilobytesPerSecond === null ? 0 : transferBytes(latency) / kilobytesPerSecond;
-  return ((way === null ? 2 : 1) * (delayMs - jitterMs) + TRANSFER_SHARE * transferMs) * 1e6;
+  return ((direction === null ? 2 : 1) * (delayMs - jitterMs) + TRANSFER_SHARE * transferMs) * 1e6;
 }
 
 /** If the round trips do not show the delay, the store may be at fault, so the links decide. */

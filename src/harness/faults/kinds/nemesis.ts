@@ -5,7 +5,6 @@ import { z } from "zod";
 import { Prng } from "../../../base/prng.ts";
 import { type ClusterBuilds, lastingMemberNames } from "../../cluster/cluster.ts";
 import type { Fault, Plan, ProxyChoice } from "../../model/plan.ts";
-import { withKeyAliases } from "../../plan/aliases.ts";
 import { duration, durationOrZero } from "../../plan/duration.ts";
 import { fewestMembers } from "../../plan/faults.ts";
 import { whyNotOnRole } from "../../plan/roles.ts";
@@ -19,8 +18,8 @@ const TRIES = 100;
 interface Nemesis {
   /** Relative weights by kind. Default: see `describeWeights`. */
   readonly kinds?: Readonly<Record<string, number>> | undefined;
-  readonly eachMs: number;
-  readonly restMs: number;
+  readonly faultDurationMs: number;
+  readonly quietPeriodMs: number;
 }
 
 /** A nemesis that chooses among `all`, except for kinds that need another build, which a plan must name itself. */
@@ -34,8 +33,8 @@ export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind
   const among = (kinds: Nemesis["kinds"]): readonly FaultKind[] =>
     eligible.filter((kind) => kinds !== undefined || builtIn.includes(kind));
   const defaults = among(undefined).filter((kind) => weightOf(kind, undefined) > 0);
-  const settings: z.ZodType<Nemesis> = withKeyAliases(
-    z.strictObject({
+  const settings: z.ZodType<Nemesis> = z
+    .strictObject({
       kinds: z
         .partialRecord(z.enum(eligible.map(({ name }) => name)), z.number().nonnegative())
         .refine(
@@ -50,13 +49,12 @@ export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind
         .optional(),
       faultDuration: duration.prefault("1s").describe("How long each fault lasts."),
       quietPeriod: durationOrZero.prefault("1s").describe("Pause between one fault's healing and the next fault."),
-    }),
-    { faultDuration: "each", quietPeriod: "rest" },
-  ).transform(({ kinds, each, rest }) => ({
-    ...(kinds === undefined ? {} : { kinds: kinds as Record<string, number> }),
-    eachMs: each,
-    restMs: rest,
-  }));
+    })
+    .transform(({ kinds, faultDuration, quietPeriod }) => ({
+      ...(kinds === undefined ? {} : { kinds: kinds as Record<string, number> }),
+      faultDurationMs: faultDuration,
+      quietPeriodMs: quietPeriod,
+    }));
   return {
     name: NEMESIS,
     description:
@@ -86,7 +84,7 @@ export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind
       const fault = randomFault(among(kinds), kinds, { members: Number.POSITIVE_INFINITY, builds }, new Prng(1));
       return typeof fault === "string" ? fault : null;
     },
-    async inject({ kinds, eachMs, restMs }, { cluster, prng, name, proxy, metric, injectNested }) {
+    async inject({ kinds, faultDurationMs, quietPeriodMs }, { cluster, prng, name, proxy, metric, injectNested }) {
       const omitted = omittedKinds(among(kinds), kinds, proxy);
       if (omitted.length > 0)
         metric({ name: "kinds left out", value: omitted.length, unit: "count", warning: omissionText(omitted) });
@@ -94,15 +92,15 @@ export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind
       const members = lastingMemberNames(cluster);
       return {
         members,
-        description: `random faults, ${eachMs} ms each`,
+        description: `random faults, ${faultDurationMs} ms each`,
         // The faults that it injects state their own.
         consequence: {},
         async sustain(ended) {
           for (let number = 1; !ended.aborted; number++) {
             const fault = randomFault(possible, kinds, { members: members.length, builds: cluster.builds }, prng);
             if (typeof fault === "string") throw new Error(fault);
-            await injectNested({ name: `${name}-${number}-${fault.kind}`, fault, durationMs: eachMs }, ended);
-            await delay(restMs, undefined, { signal: ended }).catch(() => undefined);
+            await injectNested({ name: `${name}-${number}-${fault.kind}`, fault, durationMs: faultDurationMs }, ended);
+            await delay(quietPeriodMs, undefined, { signal: ended }).catch(() => undefined);
           }
         },
       };

@@ -24,17 +24,9 @@ import { addToxics } from "../network/toxics.ts";
 /** Beyond this, the expected time to deliver a segment is infinite, because each retransmission waits twice as long. */
 const PERCENT_MAX = 50;
 
-interface PacketLoss extends Pick<LinkSelection, "between"> {
-  readonly member: LinkSelection["of"];
-  readonly direction: LinkSelection["way"];
+interface PacketLoss extends LinkSelection {
   readonly percent: number;
 }
-
-const selectionOf = ({ between, member, direction }: PacketLoss): LinkSelection => ({
-  between,
-  of: member,
-  way: direction,
-});
 
 const settings: z.ZodType<PacketLoss> = z
   .strictObject({
@@ -45,7 +37,7 @@ const settings: z.ZodType<PacketLoss> = z
       .max(PERCENT_MAX)
       .meta({ examples: [5, 20], description: "The share of packets that are lost in each direction." }),
   })
-  .superRefine((loss, context) => refineSelection(selectionOf(loss), context));
+  .superRefine(refineSelection);
 
 export const PACKET_LOSS: BuiltInFault<PacketLoss> = {
   name: "packet-loss",
@@ -61,11 +53,11 @@ export const PACKET_LOSS: BuiltInFault<PacketLoss> = {
     durationMs: [2000, 9000],
     settings: (draw) => ({ between: draw.pick(["members", "clients"]), percent: draw.integer(2, 30) }),
   },
-  minMembers: (loss) => membersNeeded(selectionOf(loss)),
-  validate: (loss, plan) => selectionErrors(selectionOf(loss), plan),
+  minMembers: membersNeeded,
+  validate: selectionErrors,
   async inject(loss, context) {
     const { name, toxiproxy, topology, metric } = context;
-    const { links, members, text } = await selectLinks(selectionOf(loss), context);
+    const { links, members, text } = await selectLinks(loss, context);
     const toxics = links.map(({ proxy, stream, from, to }) => {
       const rttMs = topology === undefined ? 0 : rttMsBetween(topology, from, to);
       const attributes = {

@@ -6,7 +6,6 @@ import { drawInstance, hasProcess, PAST_A_LEASE, withSettings } from "../../apps
 import { MEMBERS_MAX, memberNames, NEEDS_SNAPSHOT } from "../../model/plan.ts";
 import type { Role } from "../../model/roles.ts";
 import { isSiteChoice, membersAt } from "../../model/topology.ts";
-import { withKeyAliases } from "../../plan/aliases.ts";
 import type { Draw } from "../../plan/ranges.ts";
 import { whyNoLinks } from "../../plan/roles.ts";
 import type { BuiltInFault } from "../fault.ts";
@@ -28,8 +27,8 @@ const group = z
   .min(1)
   .refine((names) => new Set(names).size === names.length, "must not list a member twice");
 
-const settings: z.ZodType<Partition> = withKeyAliases(
-  z.strictObject({
+const settings: z.ZodType<Partition> = z
+  .strictObject({
     app: optionalApp,
     isolate: z.union([group, wordMemberOrSite(GROUP_CHOICES, true)]).meta({
       examples: [...GROUP_CHOICES],
@@ -42,13 +41,12 @@ const settings: z.ZodType<Partition> = withKeyAliases(
       .optional()
       .describe("Block only the traffic to (`in`) or from (`out`) the isolated members. Default: both directions."),
     every,
-  }),
-  { direction: "way" },
-).transform((read, context) => {
-  if (read.way !== undefined && (read.as ?? "silence") !== "silence")
-    context.addIssue({ code: "custom", path: ["direction"], message: "a one-way partition requires `as: drop`" });
-  return withEvery(read);
-});
+  })
+  .transform((read, context) => {
+    if (read.direction !== undefined && (read.as ?? "drop") !== "drop")
+      context.addIssue({ code: "custom", path: ["direction"], message: "a one-way partition requires `as: drop`" });
+    return withEvery(read);
+  });
 
 /**
  * Cuts members off from their peers. By default connections stay open and all data on them is dropped, as when a cable
@@ -100,9 +98,10 @@ export const PARTITION: BuiltInFault<Partition> = {
     return [{ path: ["isolate"], message: "must leave at least one member on the other side" }];
   },
   async inject({ isolate: choice, ...how }, context) {
-    const isolation = await isolate(choice, how.way ?? null, context);
+    const isolation = await isolate(choice, how.direction ?? null, context);
     const { members } = isolation;
-    const direction = how.way === undefined ? "both directions" : how.way === "in" ? "inbound only" : "outbound only";
+    const blocked =
+      how.direction === undefined ? "both directions" : how.direction === "in" ? "inbound only" : "outbound only";
     const apart = choice === "majority" ? "each cut off" : "cut off";
     const { linkedMembers = [], builds } = context.cluster;
     const peers = builds.initial.role?.hasPeers === false ? [] : [members.length === 1 ? "its peers" : "the others"];
@@ -110,7 +109,7 @@ export const PARTITION: BuiltInFault<Partition> = {
     const who = typeof choice === "string" || isSiteChoice(choice) ? membersText(choice, members) : choice.join(", ");
     const { isolator } = context.cluster;
     if (isolator !== undefined) return await isolateByCommand(isolator, members, `${who} ${apart}`, context);
-    const effect = await injectPartition(isolation, how, `${who} ${apart} from ${others}, ${direction}`, context);
+    const effect = await injectPartition(isolation, how, `${who} ${apart} from ${others}, ${blocked}`, context);
     if (!isSteady(how)) return effect;
     const takenOut = choice === "majority" ? members : smallerSide(isolation, context.cluster.members.length);
     return { ...effect, consequence: { members: takenOut } };
@@ -122,8 +121,8 @@ function drawIsolation(draw: Draw, member: string): object {
 }
 
 /** Whether no message crosses the cut. Any that does can depose the leader on the other side, again and again. */
-function isSteady({ way, everyMs, as }: PartitionSettings): boolean {
-  return (way ?? everyMs) === undefined && as !== "break";
+function isSteady({ direction, everyMs, as }: PartitionSettings): boolean {
+  return (direction ?? everyMs) === undefined && as !== "truncate";
 }
 
 /** The side of a partition that has no quorum, including the spares that would join there. */
@@ -133,9 +132,9 @@ function smallerSide({ members, pairs }: Isolation, clusterSize: number): readon
   return members.length > clusterSize / 2 ? outside : across(outside[0]);
 }
 
-function refuseRole({ isolate: choice, as = "silence", way, everyMs }: Partition, role: Role): string | null {
+function refuseRole({ isolate: choice, as = "drop", direction, everyMs }: Partition, role: Role): string | null {
   if (role.actions === undefined) return whyNoLinks(role);
-  if (as !== "silence" || way !== undefined || everyMs !== undefined)
+  if (as !== "drop" || direction !== undefined || everyMs !== undefined)
     return "the `isolate` command decides how a member is cut off; remove `as`, `direction` and `every`";
   const isGroup = Array.isArray(choice) ? choice.length > 1 : choice === "minority" && (role.count ?? 0) > 4;
   return isGroup ? "the `isolate` command cuts off one member alone, and cannot keep a group connected" : null;

@@ -163,7 +163,7 @@ class Recovery {
     this.#context = context;
     this.#members = members.map(({ name }) => name);
     this.#hosting = disasterRecovery;
-    this.#clients = new Cut(context, "refusal", this.#members.flatMap(clientLinks));
+    this.#clients = new Cut(context, "reject", this.#members.flatMap(clientLinks));
   }
 
   async fromBackup(): Promise<void> {

@@ -5,7 +5,6 @@ import { lastingMemberNames, whyNoMembershipChange } from "../../cluster/cluster
 import { FLOOR } from "../../model/consequence.ts";
 import { NEWEST_ETCD } from "../../model/newest-etcd.ts";
 import { MEMBERSHIP_TRIGGERS } from "../../model/plan.ts";
-import { withKeyAliases } from "../../plan/aliases.ts";
 import { UPGRADE_KIND } from "../../plan/faults.ts";
 import type { ServerBuild } from "../../targets/target.ts";
 import { EXPLAINS } from "../explanations.ts";
@@ -21,26 +20,23 @@ interface Upgrade extends Route {
   readonly to: string;
 }
 
-const settings: z.ZodType<Upgrade> = withKeyAliases(
-  z.strictObject({
-    to: z.string().meta({
-      title: "a target",
-      examples: ["ts"],
-      description: `The build to upgrade to, written like \`target\`: \`etcd@${NEWEST_ETCD}\`. From a target file, another one with the same roles.`,
-    }),
-    by: z
-      .enum(["restart", "replacement"])
-      .optional()
-      .describe(
-        "`restart`: restart each member on its data. `replacement`: for each member, the oldest first, add a learner with an empty disk, promote it, and remove that member. Default: `restart`.",
-      ),
-    rollback: z
-      .boolean()
-      .default(false)
-      .describe("Return to the build before this fault in the same way, in the second half of the fault's duration."),
+const settings: z.ZodType<Upgrade> = z.strictObject({
+  to: z.string().meta({
+    title: "a target",
+    examples: ["ts"],
+    description: `The build to upgrade to, written like \`target\`: \`etcd@${NEWEST_ETCD}\`. From a target file, another one with the same roles.`,
   }),
-  { rollback: "back" },
-);
+  by: z
+    .enum(["restart", "replacement"])
+    .optional()
+    .describe(
+      "`restart`: restart each member on its data. `replacement`: for each member, the oldest first, add a learner with an empty disk, promote it, and remove that member. Default: `restart`.",
+    ),
+  rollback: z
+    .boolean()
+    .default(false)
+    .describe("Return to the build before this fault in the same way, in the second half of the fault's duration."),
+});
 
 /** The cluster runs mixed versions from the first step to the last, and an older member may lead newer ones. */
 export const UPGRADE: BuiltInFault<Upgrade> = {
@@ -64,7 +60,7 @@ export const UPGRADE: BuiltInFault<Upgrade> = {
     return whyFormatsDiffer(builds.initial, into) ?? (isReplacement(upgrade) ? fixed : null);
   },
   async inject(upgrade, context) {
-    const { to, back } = upgrade;
+    const { to, rollback } = upgrade;
     const { cluster, prng } = context;
     const chain = chainOf(cluster);
     const from = chain.last;
@@ -75,19 +71,23 @@ export const UPGRADE: BuiltInFault<Upgrade> = {
     const lasting = lastingMemberNames(cluster);
     const order = isReplacement(upgrade) ? null : shuffled(lasting, prng);
     const description = descriptionOf(upgrade, order, chain.lastUnfinished);
-    const inTurn = chain.takeTurn(context.name, back ? from : into);
+    const inTurn = chain.takeTurn(context.name, rollback ? from : into);
     return {
       members: order === null ? lasting : [...cluster.spares.map(({ name }) => name), ...order],
       consequence: FLOOR,
       description,
-      sustain: (ended) => inTurn(() => rollOut(back ? [from, into, from] : [from, into], order, context, ended)),
+      sustain: (ended) => inTurn(() => rollOut(rollback ? [from, into, from] : [from, into], order, context, ended)),
     };
   },
 };
 
-function descriptionOf({ to, back }: Upgrade, order: readonly string[] | null, awaited: string | undefined): string {
+function descriptionOf(
+  { to, rollback }: Upgrade,
+  order: readonly string[] | null,
+  awaited: string | undefined,
+): string {
   const how = order === null ? "replaced one by one by new members" : "restarted one by one";
-  const text = `members ${how} with ${to}${back ? ", then rolled back" : ""}`;
+  const text = `members ${how} with ${to}${rollback ? ", then rolled back" : ""}`;
   // The awaited upgrade may yet replace the members that are known now.
   if (awaited !== undefined) return `${text}, once ${awaited} has ended`;
   return order === null ? text : `${text}: ${order.join(", ")}`;

@@ -88,7 +88,7 @@ async function cutOffUntilBehind(context: TriggerContext): Promise<void> {
   const others = lastingMemberNames(cluster).filter((name) => name !== member);
   // A membership change during the partition could cost the quorum.
   const unlock = await lockMembership(cluster);
-  const cut = new Cut(context, "refusal", links);
+  const cut = new Cut(context, "reject", links);
   try {
     await cut.place();
     // Members compact their logs only up to what their backends have persisted, so later attempts write more.

@@ -99,5 +99,5 @@ function isSame(fault: Fault, settings: SequenceSettings): boolean {
 
 function stepsOf(settings: SequenceSettings, { voters }: Configuration): readonly Step[] {
   if ("steps" in settings) return settings.steps;
-  return replacementSteps(Math.max(0, voters) * (settings.back ? 2 : 1));
+  return replacementSteps(Math.max(0, voters) * (settings.rollback ? 2 : 1));
 }

@@ -10,7 +10,7 @@ export const DOWNGRADES_FROM = 6;
 
 /** How an upgrade goes: whether it returns to the build before it, and whether it replaces the members. */
 export interface Route {
-  readonly back: boolean;
+  readonly rollback: boolean;
   readonly by?: "restart" | "replacement" | undefined;
 }
 
@@ -29,7 +29,7 @@ export function whyNoUpgrade(from: ServerBuild, to: ServerBuild, route: Route): 
   const [before, after] = [minorOf(from.version), minorOf(to.version)];
   if (Math.abs(after - before) > 1)
     return `cannot go from ${from.version} to ${to.version}: etcd upgrades and downgrades one minor version at a time`;
-  const goesDown = after < before || (route.back && after > before);
+  const goesDown = after < before || (route.rollback && after > before);
   if (!goesDown) return null;
   const [newer, older] = after > before ? [to.version, from.version] : [from.version, to.version];
   if (Math.max(before, after) < DOWNGRADES_FROM)
@@ -58,7 +58,7 @@ export function whyNoChain(plan: Plan, { initial, others }: ClusterBuilds, onDem
     const canPrecede = (build: ServerBuild): boolean => build !== into && whyNoUpgrade(build, into, route) === null;
     if (reason !== null && !(onDemand && [initial, ...others.values()].some(canPrecede)))
       return `fault ${name}: ${reason}`;
-    if (!route.back) currentOfRole.set(role, into);
+    if (!route.rollback) currentOfRole.set(role, into);
   }
   return null;
 }

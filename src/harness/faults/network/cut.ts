@@ -1,9 +1,8 @@
 /** Cuts links at the proxies, and verifies the cut from the proxies' traffic counters. */
 
-import type { z } from "zod";
+import { z } from "zod";
 import type { ToxicSettings } from "../../../toxiproxy/client.ts";
 import type { TrafficJson } from "../../../toxiproxy/traffic.ts";
-import { enumWithAliases, standardValue } from "../../plan/aliases.ts";
 import type { ActiveFault, FaultContext } from "../fault.ts";
 import { hold, type Release } from "../holds.ts";
 import { Blackhole } from "./blackhole.ts";
@@ -13,15 +12,9 @@ import { type DirectedLink, endsText, linksIn, proxiesOf } from "./links.ts";
 import { probeLinks } from "./probe-link.ts";
 import { type PlacedToxic, putToxics, removeToxics } from "./toxics.ts";
 
-/** How a cut link behaves: each mode's name in plans, and the spelling that plan.json stores. */
-export const CUT_MODES = {
-  drop: "silence",
-  reject: "refusal",
-  reset: "reset",
-  truncate: "break",
-  blackhole: "blackhole",
-} as const;
-export type CutMode = (typeof CUT_MODES)[keyof typeof CUT_MODES];
+/** How a cut link behaves. */
+export const CUT_MODES = ["drop", "reject", "reset", "truncate", "blackhole"] as const;
+export type CutMode = (typeof CUT_MODES)[number];
 /** The modes that a proxy can produce. */
 type ProxyMode = Exclude<CutMode, "blackhole">;
 
@@ -29,7 +22,9 @@ export const CUT_MODES_TEXT =
   "`drop`: data is silently discarded. `reject`: connections are refused. `reset`: connections are reset when data is sent. `truncate`: each connection is closed in the middle of a message. `blackhole`: [packets are dropped](#blackholes), so nothing is acknowledged.";
 
 /** A blackhole needs a network namespace, so a nemesis never chooses one. */
-export const cutModes: z.ZodType<CutMode> = enumWithAliases(CUT_MODES, ["drop", "reject", "reset", "truncate"]);
+export const cutModes: z.ZodType<CutMode> = z
+  .enum(CUT_MODES)
+  .meta({ examples: ["drop", "reject", "reset", "truncate"] });
 
 export const cutMode: z.ZodOptional<z.ZodType<CutMode>> = cutModes
   .optional()
@@ -37,7 +32,7 @@ export const cutMode: z.ZodOptional<z.ZodType<CutMode>> = cutModes
 
 /** The suffix that names the mode in a fault's description. */
 export function cutModeText(as: CutMode): string {
-  return ` (${standardValue(CUT_MODES, as)})`;
+  return ` (${as})`;
 }
 
 /** Implements `FaultKind.dropsPackets` for the faults that have the setting `as`. */
@@ -95,7 +90,7 @@ export class Cut {
     this.#links = linksIn(context.cluster, links);
     this.#open = linksIn(context.cluster, open);
     const { min, max } = TRUNCATE_BYTES;
-    const bytes = as === "break" ? min + context.prng.below(max - min) : 0;
+    const bytes = as === "truncate" ? min + context.prng.below(max - min) : 0;
     this.#toxic = toxicOf(as, bytes);
   }
 
@@ -142,7 +137,7 @@ export class Cut {
       await this.#count();
     }
     const between = endsText(this.#links);
-    if (this.#as !== "break" && this.#leakedBytes > 0) return `${this.#leakedBytes} bytes leaked from ${between}`;
+    if (this.#as !== "truncate" && this.#leakedBytes > 0) return `${this.#leakedBytes} bytes leaked from ${between}`;
     if (this.#heldBytes === 0 && this.#connections === 0) return `there was no traffic to block from ${between}`;
     if (this.#open.length > 0 && this.#openBytes === 0)
       return "no traffic passed in the reverse direction, which should be open";
@@ -162,7 +157,7 @@ export class Cut {
    * in place. It cannot tell whether a connection was truncated.
    */
   async #verifyConfigured(): Promise<string | null | undefined> {
-    if (this.#as === "break") return undefined;
+    if (this.#as === "truncate") return undefined;
     if (!this.#isPlaced) return null;
     const { toxiproxy } = this.#context;
     const toxic = this.#toxic;
@@ -196,15 +191,15 @@ export class Cut {
       );
     const leaked = grown(this.#links, "sentBytes");
     // Under `drop`, connections that are still open count as cut: healing closes them.
-    const silent = this.#as === "silence";
+    const isDropping = this.#as === "drop";
     const ended = (proxy: string): number =>
-      (now[proxy]?.closed ?? 0) + (silent ? (now[proxy]?.open ?? 0) : 0) - (before[proxy]?.closed ?? 0);
+      (now[proxy]?.closed ?? 0) + (isDropping ? (now[proxy]?.open ?? 0) : 0) - (before[proxy]?.closed ?? 0);
     const connections = proxiesOf(this.#links).reduce((sum, proxy) => sum + ended(proxy), 0);
     return {
       held: Math.max(0, grown(this.#links, "receivedBytes") - leaked),
       leaked,
       open: grown(this.#open, "sentBytes"),
-      connections: silent && grown(this.#links, "receivedBytes") === 0 ? 0 : connections,
+      connections: isDropping && grown(this.#links, "receivedBytes") === 0 ? 0 : connections,
     };
   }
 
@@ -235,13 +230,13 @@ export class Cut {
 
 function toxicOf(as: ProxyMode, bytes: number): ToxicSettings | null {
   switch (as) {
-    case "silence":
+    case "drop":
       return { type: "timeout", attributes: { timeout: 0 } };
     case "reset":
       return { type: "reset_peer", attributes: { timeout: 0 } };
-    case "break":
+    case "truncate":
       return { type: "limit_data", attributes: { bytes } };
-    case "refusal":
+    case "reject":
       return null;
   }
 }

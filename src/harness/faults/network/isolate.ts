@@ -24,7 +24,7 @@ export interface Isolation {
  */
 export async function isolate(
   choice: GroupChoice,
-  way: "in" | "out" | null,
+  direction: "in" | "out" | null,
   context: Pick<FaultContext, "cluster" | "topology" | "prng" | "interrupted">,
 ): Promise<Isolation> {
   const members = await chooseGroup(choice, context);
@@ -36,8 +36,8 @@ export async function isolate(
     names
       .filter((other) => other !== inside && (apart || !group.includes(other)))
       .flatMap((other) => [
-        ...(way === "in" ? [] : [[inside, other] as const]),
-        ...(way === "out" ? [] : [[other, inside] as const]),
+        ...(direction === "in" ? [] : [[inside, other] as const]),
+        ...(direction === "out" ? [] : [[other, inside] as const]),
       ]),
   );
   const unique = new Map(pairs.map((pair) => [pair.join(), pair]));

@@ -20,15 +20,15 @@ export interface LinkSelection {
   /** "members", "clients", or the name of one link. */
   readonly between: string;
   /** The members whose links are affected. Null: all members. */
-  readonly of: MemberChoice | SiteChoice | null;
+  readonly member: MemberChoice | SiteChoice | null;
   /** The direction, as seen from those members. Null: both directions. */
-  readonly way: "in" | "out" | null;
+  readonly direction: "in" | "out" | null;
 }
 
 export const SELECTION_FIELDS: {
   readonly between: z.ZodType<LinkSelection["between"]>;
-  readonly member: z.ZodType<LinkSelection["of"]>;
-  readonly direction: z.ZodType<LinkSelection["way"]>;
+  readonly member: z.ZodType<LinkSelection["member"]>;
+  readonly direction: z.ZodType<LinkSelection["direction"]>;
 } = {
   between: z.union([linkName(ALL_LINKS), z.enum(ALL_LINKS)]).meta({
     examples: ALL_LINKS,
@@ -52,25 +52,25 @@ export function isOneLink(between: string): boolean {
 }
 
 /** Adds an issue for each of the three settings that does not fit the others. */
-export function refineSelection({ between, of, way }: LinkSelection, context: z.RefinementCtx): void {
-  if (way !== null && (of === null || between !== "members"))
+export function refineSelection({ between, member, direction }: LinkSelection, context: z.RefinementCtx): void {
+  if (direction !== null && (member === null || between !== "members"))
     context.addIssue({ code: "custom", path: ["direction"], message: "requires `between: members` and `member`" });
-  if (of !== null && isOneLink(between))
+  if (member !== null && isOneLink(between))
     context.addIssue({ code: "custom", path: ["member"], message: "cannot be set for one link" });
 }
 
 /** The `minMembers` of a fault that selects links. */
-export function membersNeeded({ between, of }: LinkSelection): number {
-  return between !== "clients" || of === "follower" ? 2 : 1;
+export function membersNeeded({ between, member }: LinkSelection): number {
+  return between !== "clients" || member === "follower" ? 2 : 1;
 }
 
 /** The `validate` of a fault that selects links. */
 export function selectionErrors(
-  { between, of = null }: Pick<LinkSelection, "between"> & Partial<Pick<LinkSelection, "of">>,
+  { between, member = null }: Pick<LinkSelection, "between"> & Partial<Pick<LinkSelection, "member">>,
   plan: Plan,
 ): readonly ValidationError[] {
   const message = isOneLink(between) ? whyNoLink(between, plan) : null;
-  return message === null ? unknownMember(of, plan, "member") : [{ path: ["between"], message }];
+  return message === null ? unknownMember(member, plan, "member") : [{ path: ["between"], message }];
 }
 
 interface SelectedLinks {
@@ -82,7 +82,10 @@ interface SelectedLinks {
 }
 
 /** Resolves a selection in the running cluster. Rejects as `chooseMembers` does. */
-export async function selectLinks({ between, of, way }: LinkSelection, context: FaultContext): Promise<SelectedLinks> {
+export async function selectLinks(
+  { between, member, direction }: LinkSelection,
+  context: FaultContext,
+): Promise<SelectedLinks> {
   const { cluster } = context;
   if (isOneLink(between)) {
     const { members, pairs, texts } = await namedLink(between, context);
@@ -93,7 +96,7 @@ export async function selectLinks({ between, of, way }: LinkSelection, context: 
       text: `between ${texts.join(" and ")}, each direction`,
     };
   }
-  const members = await chooseMembers(of ?? "all", context);
+  const members = await chooseMembers(member ?? "all", context);
   const [own, ends] = [allMemberNames(cluster), reachableNames(cluster)];
   const all =
     between === "clients"
@@ -105,19 +108,24 @@ export async function selectLinks({ between, of, way }: LinkSelection, context: 
         );
   const leaves = (from: string, to: string): boolean => members.includes(from) && !members.includes(to);
   const isAffected = ({ from, to }: DirectedLink): boolean =>
-    of === null || (way !== "in" && leaves(from, to)) || (way !== "out" && leaves(to, from));
-  const who = of === null ? null : membersText(of, members);
+    member === null || (direction !== "in" && leaves(from, to)) || (direction !== "out" && leaves(to, from));
+  const who = member === null ? null : membersText(member, members);
   const text = isAppCluster(cluster)
-    ? selectionText(between, way, who ?? cluster.app.name, "the members")
-    : selectionText(between, way, who);
+    ? selectionText(between, direction, who ?? cluster.app.name, "the members")
+    : selectionText(between, direction, who);
   return { links: linksIn(cluster, all.filter(isAffected)), members, text };
 }
 
-function selectionText(between: string, way: LinkSelection["way"], who: string | null, peers = "its peers"): string {
+function selectionText(
+  between: string,
+  direction: LinkSelection["direction"],
+  who: string | null,
+  peers = "its peers",
+): string {
   if (between === "clients") return `between clients and ${who ?? "members"}, each direction`;
   if (who === null) return "between members, each direction";
-  if (way === null) return `between ${who} and ${peers}, each direction`;
-  return way === "in" ? `from ${peers} to ${who}` : `from ${who} to ${peers}`;
+  if (direction === null) return `between ${who} and ${peers}, each direction`;
+  return direction === "in" ? `from ${peers} to ${who}` : `from ${who} to ${peers}`;
 }
 
 /** Returns why the role lacks the one link that `between` names, as "n1/n2" does. Null for any other selection. */

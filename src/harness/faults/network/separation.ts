@@ -8,7 +8,7 @@ import { receiversOf } from "./links.ts";
 
 export interface PartitionSettings {
   readonly as?: CutMode | undefined;
-  readonly way?: "in" | "out" | undefined;
+  readonly direction?: "in" | "out" | undefined;
   readonly everyMs?: number | undefined;
 }
 
@@ -18,18 +18,18 @@ export interface PartitionSettings {
  */
 export async function injectPartition(
   { members, pairs }: Isolation,
-  { as = "silence", way, everyMs }: PartitionSettings,
+  { as = "drop", direction, everyMs }: PartitionSettings,
   description: string,
   context: FaultContext,
 ): Promise<StatedFault> {
-  const open = way === undefined ? [] : linksOf(pairs.map(([from, to]) => [to, from] as const));
+  const open = direction === undefined ? [] : linksOf(pairs.map(([from, to]) => [to, from] as const));
   const cut = cutOf(context, as, linksOf(pairs), open);
   await cut.place();
-  const effect = as === "break" || everyMs !== undefined ? "unreliable" : "cut";
+  const effect = as === "truncate" || everyMs !== undefined ? "unreliable" : "cut";
   return {
     members,
     consequence: { demands: "floor", links: { effect, receivers: receiversOf(pairs) } },
-    description: `${description}${as === "silence" ? "" : cutModeText(as)}${flapText(everyMs)}${isAppCluster(context.cluster) ? "" : "; clients still reach all members"}`,
+    description: `${description}${as === "drop" ? "" : cutModeText(as)}${flapText(everyMs)}${isAppCluster(context.cluster) ? "" : "; clients still reach all members"}`,
     ...cut.effect(everyMs),
   };
 }

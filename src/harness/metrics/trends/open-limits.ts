@@ -5,7 +5,6 @@
  */
 
 import { isSameSource } from "../../model/build.ts";
-import { standardName } from "../../model/metric.ts";
 import type { EntryComparison, PairedChange, PairedLimit, SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 import { changesWith, isPlannedCost, movedCosts } from "./cost-changes.ts";
 import { withLatestNames } from "./renames.ts";
@@ -156,5 +155,5 @@ function withAcceptance(state: LimitState, limit: PairedLimit): LimitState {
 
 /** A metric can have a percentage and a factor, which are decided separately. */
 function keyOf({ metric, limit }: PairedChange): string {
-  return `${standardName(metric)} ${limit.factor === undefined ? "%" : "x"}`;
+  return `${metric} ${limit.factor === undefined ? "%" : "x"}`;
 }

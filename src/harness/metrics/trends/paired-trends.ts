@@ -3,7 +3,6 @@
 import { getOrAdd } from "../../../base/get-or-add.ts";
 import { groupBy } from "../../../base/group-by.ts";
 import { seriesOriginOf } from "../../model/build.ts";
-import { standardName } from "../../model/metric.ts";
 import type { Acceptance, EntryComparison, PairedChange, SuiteRun } from "../../model/suite-run.ts";
 import { BaselineTracker, type ConfirmedRegression } from "./baseline.ts";
 import { changesWith, costRevision, movedCosts } from "./cost-changes.ts";
@@ -36,7 +35,7 @@ export function measuredChanges(comparison: EntryComparison, costs: readonly str
     ({ metric }) => comparison.costs === undefined || costs.includes(metric),
   );
   const measured = changes.filter(({ pairs, change }) => pairs > 0 && change > -1);
-  return [...groupBy(measured, ({ metric }) => standardName(metric))].map(([metric, same]) => {
+  return [...groupBy(measured, ({ metric }) => metric)].map(([metric, same]) => {
     const tightest = same.reduce((a, b) => (Math.abs(b.limit.share) < Math.abs(a.limit.share) ? b : a));
     const failed = [tightest, ...same].find(({ status }) => status === "FAIL");
     return { ...(failed ?? tightest), metric, limit: tightest.limit };
@@ -67,7 +66,7 @@ export function pairedTrendsOf(current: SeriesRun, history: readonly SuiteRun[])
 
 /** The `seriesSubject` of the limit's trend. */
 export function trendSubjectOf({ run: { plan, target }, lastBad }: OpenLimit): string {
-  return seriesSubject({ plan, target, metric: standardName(lastBad.change.metric) });
+  return seriesSubject({ plan, target, metric: lastBad.change.metric });
 }
 
 /**

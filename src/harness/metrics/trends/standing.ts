@@ -1,6 +1,5 @@
 /** Compares one metric of a suite run with its history: finds its baseline and any unresolved regression. */
 
-import { standardName } from "../../model/metric.ts";
 import { evidenceOf, type Status } from "../../model/outcome.ts";
 import {
   type Acceptance,
@@ -426,12 +425,8 @@ export function evaluateAgainstBaseline(
   return { baseline, limit, misses: earlier.length - met.length, status };
 }
 
-/** Finds a metric by name, in its standard or older spelling. */
 export function findMetric(metrics: readonly SuiteMetric[], wanted: string): SuiteMetric | undefined {
-  return (
-    metrics.find(({ name }) => name === wanted) ??
-    metrics.find(({ name }) => standardName(name) === standardName(wanted))
-  );
+  return metrics.find(({ name }) => name === wanted);
 }
 
 function flooredValue(metric: SuiteMetric): number {

@@ -134,7 +134,7 @@ function countedPoints(points: readonly TrendPoint[]): readonly TrendPoint[] {
 
 /** Whether an acceptance is for a metric. `Successions.isAcceptedBy` decides its plan and target. */
 export function acceptsMetric({ metric }: Acceptance, name: string): boolean {
-  return standardName(metric ?? name) === standardName(name);
+  return metric === undefined || standardName(metric) === name;
 }
 
 /** A regression as the verdict of the latest suite run has it. */

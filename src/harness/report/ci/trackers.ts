@@ -2,7 +2,7 @@
 
 import { assert } from "../../../base/assert.ts";
 import { getOrAdd } from "../../../base/get-or-add.ts";
-import { type MetricName, percentileOf, splitMetricName, standardName } from "../../model/metric.ts";
+import { type MetricName, percentileOf, splitMetricName } from "../../model/metric.ts";
 import { runSubject } from "../../model/suite-run.ts";
 import type { ExportedMetric } from "../document/result.ts";
 
@@ -79,9 +79,8 @@ function percentileKey(percentile: number): string {
   return `Perc${percentile < 10 ? percentile : String(percentile).replace(".", "")}`;
 }
 
-/** A suite's history keeps the spelling of the suite file, and a tracker must not take another for a new series. */
 function partsOf({ name, unit }: ExportedMetric): MetricName {
-  const parts = splitMetricName(standardName(name));
+  const parts = splitMetricName(name);
   assert(parts !== null, "a metric's name has three parts", { name });
   // A ratio needs a measure of its own, because a tracker has one unit for each.
   return unit === "ratio" ? { ...parts, measure: `${parts.measure}-ratio` } : parts;

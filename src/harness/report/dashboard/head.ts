@@ -1,7 +1,6 @@
 /** The first screen of the dashboard: what matters most about a suite's latest run, its proof, and what to do next. */
 
 import { clip, plural } from "../../model/format.ts";
-import { standardName } from "../../model/metric.ts";
 import { ABOUT_RUN, classified, decideOutcome, isFailure, kindOfExitCode, type Outcome } from "../../model/outcome.ts";
 import { leadingRun, runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { asShown } from "../../model/wording.ts";
@@ -102,7 +101,7 @@ function regressionLead(open: OpenRegression, preventsPass: boolean): Lead {
   const doubt = doubtText(regression);
   return {
     sentence: `${preventsPass ? "" : "The suite passed, but "}${regressionHeadline(run, series.metric, regression)}`,
-    proof: html`<code>${standardName(series.metric)}</code> got worse on ${dayOf(first.suiteRun)}, ${onsetText(regression)}${inheritanceText(regression)}${doubt}.`,
+    proof: html`<code>${series.metric}</code> got worse on ${dayOf(first.suiteRun)}, ${onsetText(regression)}${inheritanceText(regression)}${doubt}.`,
     next: [
       { text: `${regressionAdvice(regression)} To repeat only the latest run:`, command: run.command },
       {

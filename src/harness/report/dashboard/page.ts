@@ -2,7 +2,6 @@
 
 import type { SeriesStanding } from "../../metrics/trends/standing.ts";
 import { type Trend, trendsOf, withOpenRegression } from "../../metrics/trends/trends.ts";
-import { standardName } from "../../model/metric.ts";
 import type { SuiteRun } from "../../model/suite-run.ts";
 import { htmlDocument } from "../document/document.ts";
 import { type Html, html } from "../document/html.ts";
@@ -137,7 +136,7 @@ function withBaselines(trend: Trend, standings: readonly SuiteStanding[], names:
 }
 
 function isTrendOf(trend: Trend, suite: string, { series }: SeriesStanding): boolean {
-  return trend.suite === suite && trend.plan === series.plan && trend.metric.name === standardName(series.metric);
+  return trend.suite === suite && trend.plan === series.plan && trend.metric.name === series.metric;
 }
 
 function withOpenRegressions(trend: Trend, standings: readonly SuiteStanding[]): Trend {

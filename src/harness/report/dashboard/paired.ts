@@ -10,7 +10,6 @@ import {
 } from "../../metrics/trends/paired-trends.ts";
 import { seriesSubject } from "../../metrics/trends/standing.ts";
 import { formatChange, plural } from "../../model/format.ts";
-import { standardName } from "../../model/metric.ts";
 import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html } from "../document/html.ts";
 import { blockHtml, stepHtml } from "../document/page.ts";
@@ -120,7 +119,7 @@ export function pairedStanding(latest: SuiteRun, history: readonly SuiteRun[], n
       ...names.shorten({ run: answer.run, headline: answer.headline }),
       alsoWorse: alsoWorseText(answer.change, answer.run.comparison?.changes ?? []),
       steps: [...answer.steps, ...accepting],
-      chart: chartsBySubject.get(seriesSubject({ ...answer.run, metric: standardName(answer.change.metric) })),
+      chart: chartsBySubject.get(seriesSubject({ ...answer.run, metric: answer.change.metric })),
       isEarlier: !answer.run.comparison?.changes.includes(answer.change),
       limit: limits[open.findIndex(({ lastBad }) => lastBad.change === answer.change)],
     },

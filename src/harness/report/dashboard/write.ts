@@ -2,8 +2,6 @@
 
 import { join } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
-import { standardName } from "../../model/metric.ts";
-import type { SuiteRun } from "../../model/suite-run.ts";
 import { redact } from "../../secrets/known.ts";
 import { findConfined } from "../../stored/confined-path.ts";
 import { DASHBOARD_FILE } from "../../stored/reports-folder.ts";
@@ -17,7 +15,7 @@ const SUITE_RUNS_MAX = 800;
 /** Writes index.html from the suite history and the runs in `reportsDir`. Returns its path. Throws system errors. */
 export function writeDashboard(reportsDir: string): string {
   const history = redact(readSuiteHistory(reportsDir));
-  const suiteRuns = history.suiteRuns.slice(-SUITE_RUNS_MAX).map(withStandardNames);
+  const suiteRuns = history.suiteRuns.slice(-SUITE_RUNS_MAX);
   const attempts = suiteRuns.flatMap(({ runs }) =>
     runs.flatMap((run) => [run, ...(run.superseded ?? []), ...(run.previous?.runs ?? [])]),
   );
@@ -41,16 +39,4 @@ export function writeDashboard(reportsDir: string): string {
     dashboardPage({ folder: reportsDir, suiteRuns, history: history.suiteRuns, missing, others }, links),
   );
   return path;
-}
-
-/**
- * Normalizes metric names. The history keeps the suite file's spelling, so a switch from an alias would give a metric
- * two charts.
- */
-function withStandardNames(suiteRun: SuiteRun): SuiteRun {
-  const runs = suiteRun.runs.map((run) => {
-    const metrics = run.figures.map((metric) => ({ ...metric, name: standardName(metric.name) }));
-    return { ...run, figures: [...new Map(metrics.map((metric) => [metric.name, metric])).values()] };
-  });
-  return { ...suiteRun, runs };
 }

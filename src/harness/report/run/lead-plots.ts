@@ -1,7 +1,7 @@
 /** Chooses the charts that a run's page opens on: that of a missed threshold, or those that sum up a pass. */
 
 import { isOfApplication, measureOf } from "../../metrics/measures.ts";
-import { splitMetricName, standardName } from "../../model/metric.ts";
+import { splitMetricName } from "../../model/metric.ts";
 import { sourceName } from "../../model/outcome.ts";
 import { isSide } from "../../model/sides.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
@@ -54,7 +54,7 @@ export function missedPlot(verdict: Verdict, plots: readonly Plot[]): Plot | und
   );
   if (limited !== undefined) return limited;
   const find = (id: string | undefined): Plot | undefined => drawn.find((plot) => plot.id === id);
-  const id = plotIdOf(standardName(missed.figure));
+  const id = plotIdOf(missed.figure);
   // Runs of 0.5.0 have only the p99 of the lag, and earlier ones have no chart of it.
   return find(id) ?? (id === "watch-lag" ? (find("watch-lag-p99") ?? find("watch-latency")) : undefined);
 }
@@ -66,7 +66,7 @@ export function limitsGrowth({ thresholds = [] }: Verdict): boolean {
 
 /** Copies of `plots` for one row: the quantities whose growth has a threshold, then throughput and latency. */
 export function summaryPlots({ thresholds = [] }: Verdict, plots: readonly Plot[]): readonly Plot[] {
-  const growing = thresholds.flatMap(({ figure }) => (GROWTH.test(figure) ? plotIdOf(standardName(figure)) : []));
+  const growing = thresholds.flatMap(({ figure }) => (GROWTH.test(figure) ? plotIdOf(figure) : []));
   return [...new Set([...growing, ...SUMMARY_IDS])]
     .flatMap((id) => plots.filter((plot) => plot.id === id && keysOf(plot).length > 0))
     .slice(0, SUMMARY_PLOTS_MAX)

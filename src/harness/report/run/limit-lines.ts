@@ -3,7 +3,7 @@
  * time that it applies to: on a chart of the p99, the limit of a p95 would seem to be exceeded where it was not.
  */
 import { conditionOf, type Interval, measuredIntervals, type Span } from "../../metrics/intervals.ts";
-import { HEALTHY, type MetricName, OPEN_LOOP, splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
+import { HEALTHY, type MetricName, OPEN_LOOP, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATIONS } from "../../model/operations.ts";
 import type { StoredRun } from "../../model/stored-run.ts";
 import type { Verdict } from "../../model/verdict.ts";
@@ -20,7 +20,7 @@ export function limitDrawer(run: StoredRun & { readonly verdict: Verdict }): (pl
   return (plot) => {
     if (plot.kind !== "lines") return plot;
     const limits = unmet.flatMap(({ figure, text, limit }) => {
-      const metric = splitMetricName(standardName(figure));
+      const metric = splitMetricName(figure);
       if (metric === null) return [];
       const intervals = intervalsNamed(metric.where, all, run);
       if (!showsMetric(plot, metric, intervals)) return [];

@@ -15,7 +15,6 @@ import {
   formatTimestamp,
   NO_VALUE,
 } from "../../model/format.ts";
-import { standardName } from "../../model/metric.ts";
 import { memberNames, type Plan } from "../../model/plan.ts";
 import { qualifiedText } from "../../model/released.ts";
 import type { Samples } from "../../model/samples.ts";
@@ -52,7 +51,7 @@ export function thresholds(samples: Samples, verdict: Verdict): Html | null {
     .toSorted((a, b) => rank(a) - rank(b))
     .map((one) => {
       // A threshold ranks timeouts as the slowest requests, so its value can differ from the one in the other tables.
-      const metric = metrics.find(({ name }) => name === standardName(one.figure));
+      const metric = metrics.find(({ name }) => name === one.figure);
       const countsTimeouts = metric?.unit === "ns" && one.value !== null && one.samples > metric.samples;
       const note = countsTimeouts ? ` with timeouts; ${formatMetric(metric)} without` : "";
       return [

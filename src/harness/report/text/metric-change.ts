@@ -3,7 +3,7 @@
 import { isOfApplication, measureOf } from "../../metrics/measures.ts";
 import { splitCostMetric } from "../../model/costs.ts";
 import { formatChange, formatMetric } from "../../model/format.ts";
-import { HEALTHY, type MetricUnit, splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
+import { HEALTHY, type MetricUnit, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
 import { isSide } from "../../model/sides.ts";
 import type { PairedChange } from "../../model/suite-run.ts";
@@ -21,7 +21,7 @@ const SUBJECTS: ReadonlyMap<string, string> = new Map([
 
 /** A metric without its interval: "median put latency" for `put.steady.p50`. An unknown name is returned as it is. */
 export function metricWords(name: string): string {
-  const parts = splitMetricName(standardName(name));
+  const parts = splitMetricName(name);
   const row = measureOf(name);
   if (parts === null || row === undefined) return name;
   const cost = splitCostMetric(name);

@@ -5,7 +5,6 @@ import type { MetricPoint, Regression, SeriesRun } from "../../metrics/trends/st
 import { floorOf } from "../../metrics/trends/trends.ts";
 import { isSameSource } from "../../model/build.ts";
 import { formatChange, formatMetric } from "../../model/format.ts";
-import { standardName } from "../../model/metric.ts";
 import { type Acceptance, runSubject, type SuiteEntry, testedBuild } from "../../model/suite-run.ts";
 import { inWording, type Wording } from "../../model/wording.ts";
 import { metricPhrase } from "./metric-change.ts";
@@ -136,7 +135,7 @@ function buildOf({ run, suiteRun }: MetricPoint): string {
 
 /** Says that `run` has no value of a regressed `metric`, and why if it did not pass. Null if it has one. */
 export function unmeasuredText(run: SuiteEntry, metric: string, wording: Wording = "shown"): string | null {
-  if (run.figures.some(({ name }) => standardName(name) === standardName(metric))) return null;
+  if (run.figures.some(({ name }) => name === metric)) return null;
   const why = run.outcome === "passed" ? "" : ` (${inWording(run, wording).headline})`;
   return `${runSubject(run)} was not measured${why}`;
 }

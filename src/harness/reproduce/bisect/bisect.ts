@@ -11,11 +11,12 @@ import { findCostBuild } from "../../bench/costs/builds.ts";
 import { ORIGIN_TEXTS } from "../../model/build.ts";
 import { EnvironmentError } from "../../model/exit.ts";
 import { plural } from "../../model/format.ts";
+import { hashedForms, inOldSpelling, PHASE_POSITION } from "../../model/old-spellings.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { LaunchedTarget, Plan } from "../../model/plan.ts";
 import { asShown } from "../../model/wording.ts";
 import { withTarget } from "../../plan/overrides.ts";
-import { withoutDerivedFields } from "../../plan/record.ts";
+import { hashedPlan } from "../../plan/record.ts";
 import { formatTarget } from "../../plan/target.ts";
 import { exitCodeOfError, RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
@@ -122,16 +123,17 @@ function narrowed({
   return { ...compared, question: { ...question, phase } };
 }
 
-/** What `--resume` compares with a record. It must stay the same for a command that an earlier release ran. */
-export function questionHash(
+/** What `--resume` compares with a record: the hash to store, then those that an earlier release may have stored. */
+export function questionHashes(
   goodId: string,
   badId: string,
-  { question, plan, good }: Pick<BisectOptions, "question" | "plan" | "good">,
-): string {
+  { question, plan, good, registry }: Pick<BisectOptions, "question" | "plan" | "good" | "registry">,
+): readonly string[] {
   // The path of the repository may be written in another way next time.
-  const hashed = { ...withoutDerivedFields(plan), seed: 0, target: { ...good, source: null } };
-  const asked = JSON.stringify([goodId, badId, question, hashed]);
-  return createHash("sha256").update(asked).digest("hex");
+  const hashed = { ...hashedPlan(plan, registry.faults), seed: 0, target: { ...good, source: null } };
+  const asked = inOldSpelling(question, { under: { phase: PHASE_POSITION } });
+  const forms = hashedForms(JSON.stringify([goodId, badId, asked, hashed]));
+  return forms.map((form) => createHash("sha256").update(form).digest("hex"));
 }
 
 /** Builds both ends before it creates a folder, so that a mistaken command leaves nothing behind. */
@@ -145,9 +147,10 @@ async function openSession(
   const line = goodToBad(written);
   const good = line[0] as Revision;
   const bad = line.at(-1) as Revision;
-  const question = questionHash(good.id, bad.id, options);
+  const hashes = questionHashes(good.id, bad.id, options);
+  const question = hashes[0] as string;
   const record: BisectionRecord =
-    resume === undefined ? { version: 1, question, seed: plan.seed, builds: {} } : resumeRecord(resume, question);
+    resume === undefined ? { version: 1, question, seed: plan.seed, builds: {} } : resumeRecord(resume, hashes);
   // When bisecting a failure, each run prepares its own faults and applications, so only the server is resolved here.
   const launched = "limit" in options.question ? plan : { ...plan, faults: [], apps: undefined };
   // An impossible plan is refused before the ends take minutes to build.

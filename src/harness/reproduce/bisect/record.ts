@@ -91,13 +91,13 @@ export function saveRecord(folder: string, record: BisectionRecord): void {
 
 /**
  * Reads a record to continue it. A failed build is forgotten, because its cause may have been the network or the disk.
- * Throws `RunError` if the folder has no record of `question`, and `RunFileError` if that is damaged.
+ * Throws `RunError` if the folder has no record of one of `questions`, and `RunFileError` if that is damaged.
  */
-export function resumeRecord(folder: string, question: string): BisectionRecord {
+export function resumeRecord(folder: string, questions: readonly string[]): BisectionRecord {
   const file = requireConfined(folder, RECORD_FILE);
   if (!existsSync(file)) throw new RunError(`--resume: ${folder} is not the folder of a bisection`, "usage");
   const record = parseStored(readFileSync(file, "utf8"), RECORD, file);
-  if (record.question !== question)
+  if (!questions.includes(record.question))
     throw new RunError(
       `--resume: ${folder} is a bisection with other ends, or another plan, runtime, failure or limit`,
       "usage",

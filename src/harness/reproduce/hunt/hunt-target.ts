@@ -273,7 +273,7 @@ async function resolveSearchSpace(
     refuseImpossible({ plan: emptyPlan(one, runtime, registry), registry, withoutLoad: true });
   const initial = isFileTarget(target) ? describeTarget(target, registry.targets) : await find(target);
   const other = upgrade === undefined ? undefined : { target: upgrade.text, build: await find(upgrade.target) };
-  const whyNot = other === undefined ? null : whyNoUpgrade(initial, other.build, { back: false });
+  const whyNot = other === undefined ? null : whyNoUpgrade(initial, other.build, { rollback: false });
   if (whyNot !== null) throw new RunError(`--upgrade-to: ${whyNot}`, "usage");
   // This host's limits apply only to data that is in the run folder.
   const whyNotOnHost = (type: DiskFaultType): string | null => {

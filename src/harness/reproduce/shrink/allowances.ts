@@ -8,7 +8,6 @@ import { ERROR_RATE_MAX } from "../../checks/liveness/allowances.ts";
 import { ERRORS_MIN } from "../../checks/liveness/error-limits.ts";
 import { seeksCapacity } from "../../checks/liveness/error-rates.ts";
 import { readThresholds } from "../../metrics/thresholds.ts";
-import { standardName } from "../../model/metric.ts";
 import { listDeadlineMsOf, type Phase, type Plan } from "../../model/plan.ts";
 import { effectiveSettings } from "../../plan/effective-settings.ts";
 import type { ShrinkOptions } from "./shrink.ts";
@@ -43,7 +42,7 @@ export function withErrorThresholds(plan: Plan, original: Plan): Plan {
 function allowsErrors(plan: Plan): boolean {
   return readThresholds(plan).thresholds.some(
     ({ figure, comparison, limit }) =>
-      standardName(figure).endsWith(".errors") && comparison.startsWith("<") && limit > ERROR_RATE_MAX,
+      figure.endsWith(".errors") && comparison.startsWith("<") && limit > ERROR_RATE_MAX,
   );
 }
 

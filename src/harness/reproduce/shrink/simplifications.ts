@@ -189,7 +189,7 @@ export function listsOfFaults(plan: Plan): readonly List[] {
 /** Removes a phase's choice of member, its rate ramp, or one of its operations. The last operation is never removed. */
 function simplerPhases({ mix }: Phase): readonly Simplification<Phase>[] {
   return [
-    { name: "the choice of member", apply: ({ ask: _, ...phase }) => phase },
+    { name: "the choice of member", apply: ({ via: _, ...phase }) => phase },
     {
       name: "the ramp",
       apply: (phase) => (phase.loop.kind === "open" ? { ...phase, loop: withoutRamp(phase.loop) } : phase),

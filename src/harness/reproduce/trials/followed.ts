@@ -89,14 +89,14 @@ export function narrowedTo(run: Failed, followed: FollowedThreshold): FollowedTh
   return asMissedIn(run, { ...followed, limits: [first, ...others] });
 }
 
-/** The thresholds that `name` selects by their metric in any spelling, or by their whole text. */
+/** The thresholds that `name` selects by their metric, or by their whole text. */
 export function thresholdsNamed<One extends Threshold>(name: string, thresholds: readonly One[]): readonly One[] {
   const [, metric = "", limit] = THRESHOLD_NAME.exec(name) ?? [];
   const unspaced = (text: string): string => text.replaceAll(/\s/g, "");
   return thresholds.filter(
     ({ figure, text }) =>
-      standardName(figure) === standardName(metric) &&
-      (limit === undefined || unspaced(text.slice(figure.length)) === unspaced(limit)),
+      figure === standardName(metric) &&
+      (limit === undefined || unspaced(text.slice(text.search(/[<>]/))) === unspaced(limit)),
   );
 }
 

@@ -8,7 +8,7 @@ import { hasOpenLoopInterval } from "../../metrics/open-loop.ts";
 import { cpuLimitText } from "../../model/cores.ts";
 import { NO_METRICS_ADVICE, SIDE_OUTAGE_ADVICE } from "../../model/doubts.ts";
 import type { RunEvent } from "../../model/events.ts";
-import { HEALTHY, type Metric, OPEN_LOOP, splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
+import { HEALTHY, type Metric, OPEN_LOOP, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { about, classified, type Evidence } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { ValueQualifier } from "../../model/qualifiers.ts";
@@ -40,7 +40,7 @@ export function gate(
 ): Verdict {
   if (results.length === 0) return verdict;
   const checked = results.map((result) => {
-    const qualifiers = metrics.find(({ name }) => name === standardName(result.figure))?.qualifiers;
+    const qualifiers = metrics.find(({ name }) => name === result.figure)?.qualifiers;
     return concludeThreshold(result, { isStalled: isStalled(result), isSlowed, qualifiers });
   });
   const evidence = checked.map((threshold) => threshold.evidence);

@@ -49,7 +49,7 @@ const CLIENTS_WITHOUT: Readonly<Record<string, object>> = {
   "clients.users": { users: undefined },
   "clients.watchersPerMember": { watchersPerMember: 0 },
   "clients.progressEvery": { progressEveryMs: undefined },
-  "clients.rewatchEvery": { watchAgainEveryMs: undefined },
+  "clients.rewatchEvery": { rewatchEveryMs: undefined },
   "clients.watchFrom": { watchFrom: undefined },
 };
 
@@ -187,8 +187,8 @@ class Fitter {
     const hasLeader = this.#targets.every((target) => roleOf(target)?.hasLeader !== false);
     const hasFollowers = hasLeader && this.#plans.every(({ members }) => members > 1);
     const phases = this.#plan.phases.map((phase) => {
-      const { ask, ...rest } = phase;
-      const recipients = typeof ask === "object" ? Object.values(ask) : [ask];
+      const { via, ...rest } = phase;
+      const recipients = typeof via === "object" ? Object.values(via) : [via];
       const isPossible = hasLeader ? hasFollowers || !recipients.includes("follower") : !recipients.some(isRaftRole);
       if (isPossible) return phase;
       const path = `phases.${phase.name}.via`;

@@ -61,7 +61,7 @@ function clientParts({ clients }: Plan): readonly Part[] {
     users: (clients.users ?? 0) > 0,
     watchersPerMember: hasWatchers,
     progressEvery: hasWatchers && clients.progressEveryMs != null,
-    rewatchEvery: hasWatchers && clients.watchAgainEveryMs != null,
+    rewatchEvery: hasWatchers && clients.rewatchEveryMs != null,
     watchFrom: hasWatchers && typeof clients.watchFrom === "number",
   };
   return Object.entries(CLIENT_REQUIREMENTS)

@@ -180,7 +180,7 @@ function healthySubjects({ healthy, members }: Reference): readonly string[] {
 function phasesWithLoadOf(name: string, phases: readonly Phase[]): readonly string[] {
   const own = phases.find((phase) => phase.name === name);
   if (own === undefined || (own.loop.kind === "open" && own.loop.to !== undefined)) return [];
-  const same = phases.filter(({ loop, mix, ask }) => isDeepStrictEqual([loop, mix, ask], [own.loop, own.mix, own.ask]));
+  const same = phases.filter(({ loop, mix, via }) => isDeepStrictEqual([loop, mix, via], [own.loop, own.mix, own.via]));
   return same.map((phase) => phase.name);
 }
 

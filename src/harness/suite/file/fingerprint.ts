@@ -3,6 +3,7 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { isPreciseRoundTrip } from "../../model/delays.ts";
+import { inOldSpelling, planPosition } from "../../model/old-spellings.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 import type { PlanFingerprint } from "../../model/suite-run.ts";
 import { siteRttsMs } from "../../model/topology.ts";
@@ -25,12 +26,13 @@ const RELEASED_IDS = `
 `.split(/\s/);
 
 /**
- * Hashes the settings that differ from their defaults, in the spelling of plan.json, which never changes. A later
- * faultline thus gets the same fingerprint after it adds or renames a setting.
+ * Hashes the settings that differ from their defaults, in their old spellings. A later faultline thus gets the same
+ * fingerprint after it adds or renames a setting.
  */
 export function fingerprintOf(plan: Plan, kinds: PlanKinds): PlanFingerprint {
   const { json } = planSchemas(kinds);
-  const settings = withoutDefaults(fromStoredPlan(normalized(plan), json, kinds.targets), json) as SchemaNode;
+  const written = withoutDefaults(fromStoredPlan(normalized(plan), json, kinds.targets), json);
+  const settings = inOldSpelling(written, planPosition(kinds.faults)) as SchemaNode;
   const measured = Object.entries(settings).filter(([key]) => !UNMEASURED_KEYS.includes(key));
   const keys = Object.fromEntries(measured.map(([key, value]) => [key, hashOf(value)]));
   // Up to 0.6.0, short delays took longer than a plan asked for, so those results are no baseline for the same plan.
@@ -71,11 +73,11 @@ function normalized(plan: Plan): Plan {
   };
 }
 
-function normalizedPhase({ ask = "any", mix, ...phase }: Phase): Phase {
+function normalizedPhase({ via = "any", mix, ...phase }: Phase): Phase {
   const weights = Object.entries(mix).filter(([, weight]) => weight > 0);
   const total = weights.reduce((sum, [, weight]) => sum + weight, 0);
   const shares = weights.map(([name, weight]) => [name, Number((weight / total).toPrecision(9))]);
-  return { ...phase, ...(ask === "any" ? {} : { ask }), mix: Object.fromEntries(shares) };
+  return { ...phase, ...(via === "any" ? {} : { via }), mix: Object.fromEntries(shares) };
 }
 
 function hashOf(value: unknown): string {

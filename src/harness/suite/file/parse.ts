@@ -2,11 +2,12 @@
 
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
+import { SUITE_POSITION } from "../../model/old-spellings.ts";
 import { withoutOfficial } from "../../model/plan.ts";
 import { refuseOtherKind } from "../../plan/file-kind.ts";
 import { settingTexts } from "../../plan/settings.ts";
 import { parseTarget, type TargetSpecs, whyNotTarget } from "../../plan/target.ts";
-import { readPlanText, type ValidationError } from "../../plan/text.ts";
+import { readPlanText, standardized, type ValidationError } from "../../plan/text.ts";
 import type { Registry } from "../../registry.ts";
 import { secretsIn } from "../../secrets/find.ts";
 import { addSecrets } from "../../secrets/known.ts";
@@ -19,14 +20,7 @@ import { ANY_GO_ETCD } from "../result/known.ts";
 import type { KnownFailure, LeftOutPlan, ListedSuite, SuiteOverrides } from "../suite.ts";
 import { withSuiteMetrics } from "./metrics.ts";
 import { ofPinnedStore } from "./pinned-store.ts";
-import {
-  type EntrySettings,
-  knownFailuresOf,
-  LISTS,
-  listedMetrics,
-  readSettings,
-  type SuiteSettings,
-} from "./schema.ts";
+import { type EntrySettings, knownFailuresOf, LISTS, readSettings, type SuiteSettings } from "./schema.ts";
 import { withThresholds } from "./thresholds.ts";
 import { validateSuite } from "./validate.ts";
 
@@ -69,7 +63,7 @@ export async function parseSuite(
   targetKinds: Registry["targets"],
   { folder, trust }: SuiteSource = { folder: ".", trust: false },
 ): Promise<ListedSuite> {
-  const written = readPlanText(text, file, "suite");
+  const written = standardized(readPlanText(text, file, "suite"), SUITE_POSITION);
   addSecrets(secretsIn(written.value));
   refuseOtherKind(written.value, file, "suite");
   const data = withTargetsIn(folder, readSettings(written));
@@ -97,7 +91,7 @@ export async function parseSuite(
   listed.push(...bugPlans.entries);
   // Further validation would only repeat that a plan is missing.
   if (missing.length > 0) throw written.toError(missing);
-  const entries = withSuiteMetrics(listed, listedMetrics(data).names);
+  const entries = withSuiteMetrics(listed, data.metrics ?? []);
   const suite: ListedSuite = {
     name: data.name,
     description: data.description,
@@ -293,7 +287,7 @@ function specOf(name: EntrySpec["kind"], entry: EntrySettings, against: string |
     },
     set: settingTexts(entry.set),
     thresholds,
-    metrics: listedMetrics(entry).names,
+    metrics: entry.metrics ?? [],
     ...(entry.optional === true && { isOptional: true as const }),
   };
   return kind.specOf(common, entry, against);

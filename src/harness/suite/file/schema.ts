@@ -3,11 +3,10 @@ import { z } from "zod";
 import { durationError, parseDurationMs } from "../../../base/duration.ts";
 import { NEWEST_ETCD } from "../../model/newest-etcd.ts";
 import type { Acceptance } from "../../model/suite-run.ts";
-import { forEditors } from "../../plan/aliases.ts";
 import { parseLeniently } from "../../plan/coerce.ts";
 import { duration } from "../../plan/duration.ts";
 import { validationErrorsOf } from "../../plan/issues.ts";
-import { isFields, jsonSchemaOf } from "../../plan/json-schema.ts";
+import { forEditors, isFields, jsonSchemaOf } from "../../plan/json-schema.ts";
 import { withoutExtensions } from "../../plan/plan.ts";
 import type { PlanText } from "../../plan/text.ts";
 import type { ConformanceSettings, Part } from "../entry.ts";
@@ -28,8 +27,6 @@ export interface EntrySettings {
   readonly targets?: readonly string[] | undefined;
   readonly thresholds?: readonly string[];
   readonly metrics?: readonly string[] | undefined;
-  /** The older spelling of `metrics`. */
-  readonly figures?: readonly string[] | undefined;
   readonly optional?: boolean | undefined;
   /** These three are only in `plans`. */
   readonly comparePrevious?: boolean | undefined;
@@ -59,8 +56,6 @@ export interface SuiteSettings extends Readonly<Record<ListPart, readonly EntryS
   readonly conformance: boolean | ConformanceSettings;
   readonly thresholds: readonly string[];
   readonly metrics?: readonly string[] | undefined;
-  /** The older spelling of `metrics`. */
-  readonly figures?: readonly string[] | undefined;
   readonly known: readonly (Omit<KnownFailure, "rules"> & { readonly rule: readonly string[] })[];
   readonly core: readonly string[];
   readonly bugs: readonly string[];
@@ -90,34 +85,6 @@ const targets = z.array(target).min(1).max(TARGETS_MAX);
 const thresholds = z.array(z.string().max(200)).max(THRESHOLDS_MAX).default([]);
 const metrics = z.array(z.string().max(200)).max(METRICS_MAX, `at most ${METRICS_MAX} metrics`).optional();
 
-/** An older spelling of the key `standard`. It stays valid, and editors show it as deprecated. */
-function aliasOf<Schema extends z.ZodType>(standard: string, schema: Schema): Schema {
-  return schema.meta({ deprecated: true, description: `Older spelling of \`${standard}\`.` });
-}
-
-/** A refinement that rejects a map with both spellings of a key. */
-function oneSpelling(
-  standard: string,
-  alias: string,
-): (map: Record<string, unknown>, context: z.RefinementCtx) => void {
-  return (map, context) => {
-    if (map[standard] === undefined || map[alias] === undefined) return;
-    context.addIssue({
-      code: "custom",
-      path: [alias],
-      message: `an older spelling of ${standard}; use only ${standard}`,
-    });
-  };
-}
-
-/** The metrics that a suite or an entry lists, and the key that they are written under. */
-export function listedMetrics({ metrics, figures }: Pick<EntrySettings, "metrics" | "figures">): {
-  readonly key: string;
-  readonly names: readonly string[];
-} {
-  return figures === undefined ? { key: "metrics", names: metrics ?? [] } : { key: "figures", names: figures };
-}
-
 const size = z.string().transform((text, context) => {
   const match = SIZE.exec(text);
   if (match !== null)
@@ -126,45 +93,42 @@ const size = z.string().transform((text, context) => {
   return z.NEVER;
 });
 
-const entry = z
-  .strictObject({
-    plan: z.string().min(1).describe("A plan file, or the name of a built-in plan."),
-    name: z
-      .string()
-      .min(1)
-      .max(60)
-      .describe(
-        "The entry's name in outputs and in `known`. Required if the suite lists a plan twice. Default: `PLAN`, or `compare PLAN`.",
-      )
-      .optional(),
-    rate: z
-      .number()
-      .positive()
-      .describe("Requests per second in the busiest open-loop phase, as with `run --rate`.")
-      .optional(),
-    duration: z
-      .string()
-      .refine((text) => parseDurationMs(text) !== null, { error: ({ input }) => durationError(String(input)) })
-      .describe("The total duration of the open-loop phases, as with `run --duration`.")
-      .optional(),
-    members: z.int().positive().describe("Overrides the plan's cluster size.").optional(),
-    set: z
-      .record(z.string(), z.unknown())
-      .describe("Same as `--set`: a map from paths to values, such as `flags.election-timeout: 500`.")
-      .optional(),
-    targets: targets.describe("Overrides the suite's targets.").optional(),
-    optional: z
-      .boolean()
-      .describe(
-        "Runs the entry after the required entries, and skips it with a warning if too little of the budget remains. Default: false.",
-      )
-      .optional(),
-    thresholds: thresholds.describe("Thresholds for this plan, in addition to the suite's thresholds."),
-    metrics: metrics.describe("Metrics of this plan to track across suite runs, in addition to the suite's `metrics`."),
-    figures: aliasOf("metrics", metrics),
-  })
-  .superRefine(oneSpelling("metrics", "figures"));
-const planned = entry.safeExtend({
+const entry = z.strictObject({
+  plan: z.string().min(1).describe("A plan file, or the name of a built-in plan."),
+  name: z
+    .string()
+    .min(1)
+    .max(60)
+    .describe(
+      "The entry's name in outputs and in `known`. Required if the suite lists a plan twice. Default: `PLAN`, or `compare PLAN`.",
+    )
+    .optional(),
+  rate: z
+    .number()
+    .positive()
+    .describe("Requests per second in the busiest open-loop phase, as with `run --rate`.")
+    .optional(),
+  duration: z
+    .string()
+    .refine((text) => parseDurationMs(text) !== null, { error: ({ input }) => durationError(String(input)) })
+    .describe("The total duration of the open-loop phases, as with `run --duration`.")
+    .optional(),
+  members: z.int().positive().describe("Overrides the plan's cluster size.").optional(),
+  set: z
+    .record(z.string(), z.unknown())
+    .describe("Same as `--set`: a map from paths to values, such as `flags.election-timeout: 500`.")
+    .optional(),
+  targets: targets.describe("Overrides the suite's targets.").optional(),
+  optional: z
+    .boolean()
+    .describe(
+      "Runs the entry after the required entries, and skips it with a warning if too little of the budget remains. Default: false.",
+    )
+    .optional(),
+  thresholds: thresholds.describe("Thresholds for this plan, in addition to the suite's thresholds."),
+  metrics: metrics.describe("Metrics of this plan to track across suite runs, in addition to the suite's `metrics`."),
+});
+const planned = entry.extend({
   comparePrevious: z
     .boolean()
     .describe(
@@ -355,11 +319,7 @@ function isDateOrTime(text: string): boolean {
 }
 
 const mustFail = z.strictObject({
-  plan: z
-    .string()
-    .min(1)
-    .describe("The plan that must detect the bug. `promises` is the older name of `safety`.")
-    .default("promises"),
+  plan: z.string().min(1).describe("The plan that must detect the bug.").default("safety"),
   target: target.describe("The server with the deliberate bug.").default("mutant:read-locally"),
 });
 
@@ -392,109 +352,102 @@ const keep = z
       "How many folders are kept for each plan, target and kind of failure. Default: 3.",
     ),
     total: size.describe("The size limit for all folders together. Default: 10GB.").default(10 * UNIT_BYTES.GB),
-    nights: aliasOf("suiteRuns", folderCount),
-    failedOfAKind: aliasOf("failuresPerKind", folderCount),
   })
-  .superRefine(oneSpelling("suiteRuns", "nights"))
-  .superRefine(oneSpelling("failuresPerKind", "failedOfAKind"))
   .transform(
     (written): Retention => ({
-      suiteRuns: written.suiteRuns ?? written.nights ?? 30,
-      failuresPerKind: written.failuresPerKind ?? written.failedOfAKind ?? 3,
+      suiteRuns: written.suiteRuns ?? 30,
+      failuresPerKind: written.failuresPerKind ?? 3,
       totalBytes: written.total,
     }),
   );
 
-const suiteSchema = z
-  .strictObject({
-    name: z
-      .string()
-      .regex(/^[a-z0-9][a-z0-9-]{0,39}$/, "must be at most 40 lower-case letters, digits and dashes")
-      .describe("The suite's name in outputs and in its history."),
-    description: z.string().max(500).describe("One sentence on what the suite is for.").default(""),
-    budget: duration.describe("The time limit for the whole suite run, including its self-checks."),
-    targets: targets
-      .describe("The stores on which each entry runs. `--target` overrides this list, and the `targets` of each entry.")
-      .default(["ts"]),
-    against: target
-      .describe(
-        "The previous build, such as your last release. `upgrades` start from this build, and `compare` and `comparePrevious` compare each target with it. `--against` overrides this key.",
-      )
-      .optional(),
-    reference: target
-      .refine(
-        (text) => /^(ts|etcd)[=@]/.test(text),
-        `expected a build that never changes: etcd@${NEWEST_ETCD}, etcd=BINARY or ts=DIR`,
-      )
-      .describe(
-        "A build that never changes, which the suite runs first and last to measure the host's speed. If this build's CPU per request changes, the host's speed has changed. faultline downloads a release for this key only if it has the suffix `+official`.",
-      )
-      .optional(),
-    mustFail: mustFail
-      .nullable()
-      .describe(
-        "A self-check: the suite runs a plan on a server with a deliberate bug, and the checks must detect that bug. `null` disables the self-check.",
-      )
-      .default(mustFail.parse({})),
-    conformance: z
-      .union([z.boolean(), conformance])
-      .describe(
-        "Runs `faultline conformance` on each target. If there is a previous build, a conformance row fails only if its result is worse than on that build.",
-      )
-      .default(false),
-    fitSettings: z
-      .boolean()
-      .describe(
-        "If a build or the runtime does not support a setting in an entry's `set`, the suite omits that setting and warns.",
-      )
-      .default(false),
-    upgrades: listOf(entry).describe(
-      "Plans with the fault `upgrade`, which upgrade a cluster from the previous build to each target.",
-    ),
-    plans: listOf(planned).describe(
-      "Plans that run once on each target. Their metrics are compared with earlier suite runs.",
-    ),
-    compare: listOf(compared).describe("Performance comparisons of each target with the previous build."),
-    hunts: listOf(hunted).describe(
-      "Hunts with random plans. Each finding fails the suite until you list it under `known`.",
-    ),
-    search: listOf(entry).describe("Plans that are repeated with new seeds until the budget is spent."),
-    bugs: z
-      .array(z.string())
-      .max(PLANS_MAX)
-      .describe(
-        "Plans that reproduce old bugs of Go etcd, such as `etcd-18667`. They alternate with the runs of `search`. A plan runs only if the target supports all of it, and the previous build does not have the bug.",
-      )
-      .default([]),
-    core: z
-      .array(z.string())
-      .max(PLANS_MAX)
-      .describe(
-        "The names of the core entries, which are always required, and run first. If `--budget` is smaller than the suite's `budget`, the suite may skip entries that are not listed here.",
-      )
-      .default([]),
-    thresholds: thresholds.describe(
-      "Thresholds for the entries of `upgrades`, `plans` and `search`. Each threshold applies to the entries that measure its metric.",
-    ),
-    metrics: metrics.describe(
-      "Metrics to track across suite runs, for every plan that measures them. A suite can track at most 30 metrics in total.",
-    ),
-    figures: aliasOf("metrics", metrics),
-    known: z.array(known).max(KNOWN_MAX).describe("Violations and crashes that do not fail the suite.").default([]),
-    regressions: z
-      .enum(["warn", "fail"])
-      .describe(
-        "With `fail`, a confirmed regression fails every suite run until you fix or accept it, even if a later comparison is inconclusive. With `warn`, a regression of a tracked metric is only a warning.",
-      )
-      .default("warn"),
-    accepted: z
-      .array(accepted)
-      .max(ACCEPTED_MAX)
-      .describe("Regressions that you accept. The metric's new level becomes its baseline.")
-      .default([]),
-    keep: keep.describe("Retention limits for run folders. The history itself is never pruned.").prefault({}),
-  })
-  .superRefine(oneSpelling("metrics", "figures"));
+const suiteSchema = z.strictObject({
+  name: z
+    .string()
+    .regex(/^[a-z0-9][a-z0-9-]{0,39}$/, "must be at most 40 lower-case letters, digits and dashes")
+    .describe("The suite's name in outputs and in its history."),
+  description: z.string().max(500).describe("One sentence on what the suite is for.").default(""),
+  budget: duration.describe("The time limit for the whole suite run, including its self-checks."),
+  targets: targets
+    .describe("The stores on which each entry runs. `--target` overrides this list, and the `targets` of each entry.")
+    .default(["ts"]),
+  against: target
+    .describe(
+      "The previous build, such as your last release. `upgrades` start from this build, and `compare` and `comparePrevious` compare each target with it. `--against` overrides this key.",
+    )
+    .optional(),
+  reference: target
+    .refine(
+      (text) => /^(ts|etcd)[=@]/.test(text),
+      `expected a build that never changes: etcd@${NEWEST_ETCD}, etcd=BINARY or ts=DIR`,
+    )
+    .describe(
+      "A build that never changes, which the suite runs first and last to measure the host's speed. If this build's CPU per request changes, the host's speed has changed. faultline downloads a release for this key only if it has the suffix `+official`.",
+    )
+    .optional(),
+  mustFail: mustFail
+    .nullable()
+    .describe(
+      "A self-check: the suite runs a plan on a server with a deliberate bug, and the checks must detect that bug. `null` disables the self-check.",
+    )
+    .default(mustFail.parse({})),
+  conformance: z
+    .union([z.boolean(), conformance])
+    .describe(
+      "Runs `faultline conformance` on each target. If there is a previous build, a conformance row fails only if its result is worse than on that build.",
+    )
+    .default(false),
+  fitSettings: z
+    .boolean()
+    .describe(
+      "If a build or the runtime does not support a setting in an entry's `set`, the suite omits that setting and warns.",
+    )
+    .default(false),
+  upgrades: listOf(entry).describe(
+    "Plans with the fault `upgrade`, which upgrade a cluster from the previous build to each target.",
+  ),
+  plans: listOf(planned).describe(
+    "Plans that run once on each target. Their metrics are compared with earlier suite runs.",
+  ),
+  compare: listOf(compared).describe("Performance comparisons of each target with the previous build."),
+  hunts: listOf(hunted).describe(
+    "Hunts with random plans. Each finding fails the suite until you list it under `known`.",
+  ),
+  search: listOf(entry).describe("Plans that are repeated with new seeds until the budget is spent."),
+  bugs: z
+    .array(z.string())
+    .max(PLANS_MAX)
+    .describe(
+      "Plans that reproduce old bugs of Go etcd, such as `etcd-18667`. They alternate with the runs of `search`. A plan runs only if the target supports all of it, and the previous build does not have the bug.",
+    )
+    .default([]),
+  core: z
+    .array(z.string())
+    .max(PLANS_MAX)
+    .describe(
+      "The names of the core entries, which are always required, and run first. If `--budget` is smaller than the suite's `budget`, the suite may skip entries that are not listed here.",
+    )
+    .default([]),
+  thresholds: thresholds.describe(
+    "Thresholds for the entries of `upgrades`, `plans` and `search`. Each threshold applies to the entries that measure its metric.",
+  ),
+  metrics: metrics.describe(
+    "Metrics to track across suite runs, for every plan that measures them. A suite can track at most 30 metrics in total.",
+  ),
+  known: z.array(known).max(KNOWN_MAX).describe("Violations and crashes that do not fail the suite.").default([]),
+  regressions: z
+    .enum(["warn", "fail"])
+    .describe(
+      "With `fail`, a confirmed regression fails every suite run until you fix or accept it, even if a later comparison is inconclusive. With `warn`, a regression of a tracked metric is only a warning.",
+    )
+    .default("warn"),
+  accepted: z
+    .array(accepted)
+    .max(ACCEPTED_MAX)
+    .describe("Regressions that you accept. The metric's new level becomes its baseline.")
+    .default([]),
+  keep: keep.describe("Retention limits for run folders. The history itself is never pruned.").prefault({}),
+});
 
 /** Whether a suite file, which has not been validated yet, has an entry that needs the previous build. */
 export function asksForPrevious(written: object): boolean {
@@ -510,11 +463,6 @@ export function asksForPrevious(written: object): boolean {
 /** The JSON schema of a suite file, for editors. */
 export function suiteJsonSchema(): object {
   return { ...forEditors(jsonSchemaOf(suiteSchema)), patternProperties: { "^x-": {} } };
-}
-
-/** Removes deprecated aliases from a schema, so that "did you mean" suggests only standard spellings. */
-function withoutAliases(schema: object): object {
-  return JSON.parse(JSON.stringify(schema, (_, value) => (value?.deprecated === true ? undefined : value)));
 }
 
 /**
@@ -544,7 +492,6 @@ export function knownFailuresOf(entries: SuiteSettings["known"], { value }: Plan
 
 function readWith<Settings>(schema: z.ZodType<Settings>, written: PlanText): Settings {
   const parsed = parseLeniently(schema, withoutExtensions(written.value), written.source);
-  if (!parsed.success)
-    throw written.toError(validationErrorsOf(parsed.error.issues, withoutAliases(jsonSchemaOf(schema))));
+  if (!parsed.success) throw written.toError(validationErrorsOf(parsed.error.issues, jsonSchemaOf(schema)));
   return parsed.data;
 }

@@ -15,7 +15,7 @@ import { ANY_GO_ETCD } from "../result/known.ts";
 import { trackedMetrics } from "../result/tracked.ts";
 import type { ListedSuite, SuiteOverrides } from "../suite.ts";
 import { knownKeyErrors, knownLimitErrors, notOneOf } from "./known-errors.ts";
-import { LISTS, listedMetrics, METRICS_MAX, type SuiteSettings } from "./schema.ts";
+import { LISTS, METRICS_MAX, type SuiteSettings } from "./schema.ts";
 import { thresholdError } from "./thresholds.ts";
 
 /** The errors that the schema cannot find, because they depend on the plans. */
@@ -148,18 +148,15 @@ function metricErrors(data: SuiteSettings, plans: readonly ListedEntry[]): reado
     data.regressions === "fail" &&
     data.compare.length === 0 &&
     plans.every((entry) => trackedMetrics(entry).length === 0);
-  const { key, names } = listedMetrics(data);
   const tooMany = `${count} metrics over all plans, but at most ${METRICS_MAX} can be tracked: list some under individual plans instead`;
   return [
-    ...names.flatMap((name, i) => notOneOf([key, i], "metric of these plans", name, known.flat())),
-    ...data.plans
-      .map(listedMetrics)
-      .flatMap((own, i) =>
-        own.names.flatMap((name, index) =>
-          notOneOf(["plans", i, own.key, index], "metric of this plan", name, known[i] as readonly string[]),
-        ),
+    ...(data.metrics ?? []).flatMap((name, i) => notOneOf(["metrics", i], "metric of these plans", name, known.flat())),
+    ...data.plans.flatMap(({ metrics = [] }, i) =>
+      metrics.flatMap((name, index) =>
+        notOneOf(["plans", i, "metrics", index], "metric of this plan", name, known[i] as readonly string[]),
       ),
-    ...(count > METRICS_MAX ? [{ path: [key], message: tooMany }] : []),
+    ),
+    ...(count > METRICS_MAX ? [{ path: ["metrics"], message: tooMany }] : []),
     ...(isIdleGate
       ? [{ path: ["regressions"], message: "no metric is tracked, so nothing could fail: list some under `metrics`" }]
       : []),

@@ -11,6 +11,7 @@ import { type ConfinedPath, findConfined, requireConfined } from "../../stored/c
 import { parseAppended } from "../../stored/formats/format.ts";
 import { evidenceOfExitCode, typedEvidence } from "../../stored/upgrade/causes.ts";
 import { typedMetric } from "../../stored/upgrade/qualifiers.ts";
+import { standardEntry } from "../../stored/upgrade/spellings.ts";
 import { withShownHeadline } from "../../stored/upgrade/wording.ts";
 import type { Attempt } from "../attempt.ts";
 import type { ProbeTimes } from "../run/host-probes.ts";
@@ -122,7 +123,7 @@ function readJournal(reportsDir: string, name: string): SuiteJournal | null {
     name,
     folder: requireConfined(reportsDir, name),
     header,
-    attempts: lines.flatMap((line) => (line.type === "run" ? [attemptOf(line)] : [])),
+    attempts: lines.flatMap((line) => (line.type === "run" ? [standardEntry(attemptOf(line))] : [])),
     probes: lines.flatMap((line) => (line.type === "probe" ? [line.times] : [])),
     host: lines.find((line) => line.type === "host")?.machine ?? null,
     owner: owner?.type === "owner" ? stateOf(owner) : "gone",

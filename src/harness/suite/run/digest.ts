@@ -1,7 +1,8 @@
 /** Identifies a suite, so that a suite run is resumed, and shards are merged, only if it is unchanged. */
 import { createHash } from "node:crypto";
+import { hashedForms, OLD_PLAN } from "../../model/old-spellings.ts";
 import { isFileTarget } from "../../model/plan.ts";
-import { withoutDerivedFields } from "../../plan/record.ts";
+import { hashedPlan } from "../../plan/record.ts";
 import { comparesPrevious, type EntryGroup, entryGroups, isBugPlan, limitsOf, skipsIfUnsupported } from "../entry.ts";
 import type { Suite } from "../suite.ts";
 
@@ -10,11 +11,30 @@ import type { Suite } from "../suite.ts";
  * plugins, which may differ between machines; a plugin counts by its content. Of a known failure, it leaves out what
  * only messages use.
  */
-export function digestOf({ entries, against, known, failsOnRegression, accepted, pluginHashes }: Suite): string {
-  const plans = entryGroups(entries).map((group) => hashedFields(group, pluginHashes));
-  const matching = known.map((entry) => ({ ...entry, reason: undefined, blankKeys: undefined }));
-  const text = JSON.stringify([plans, against, matching, failsOnRegression, accepted]);
+export function digestOf(suite: Suite): string {
+  return hashOf(hashedText(suite, OLD_PLAN.name));
+}
+
+/** `digestOf`, and each other digest that an earlier release may have stored for the same suite. */
+export function possibleDigests(suite: Suite): readonly string[] {
+  return [OLD_PLAN.name, OLD_PLAN.standard].flatMap((name) => hashedForms(hashedText(suite, name))).map(hashOf);
+}
+
+function hashOf(text: string): string {
   return createHash("sha256").update(text).digest("hex").slice(0, 16);
+}
+
+/** `selfCheck` is the name under which the default plan of `mustFail` is hashed. */
+function hashedText(suite: Suite, selfCheck: string): string {
+  const { entries, against, known, failsOnRegression, accepted, pluginHashes } = suite;
+  const named = entries.map((entry) =>
+    entry.part === "mustFail" && entry.name === OLD_PLAN.standard
+      ? { ...entry, name: selfCheck, plan: { ...entry.plan, name: selfCheck } }
+      : entry,
+  );
+  const plans = entryGroups(named).map((group) => hashedFields(group, pluginHashes));
+  const matching = known.map((entry) => ({ ...entry, reason: undefined, blankKeys: undefined }));
+  return JSON.stringify([plans, against, matching, failsOnRegression, accepted]);
 }
 
 /** The names and the order of these fields must stay, or the suite runs of earlier releases would not resume. */
@@ -39,6 +59,6 @@ function hashedFields(group: EntryGroup, pluginHashes: Suite["pluginHashes"]): o
     ...(isBugPlan(entry) && { isBugPlan: true }),
     ...(comparesPrevious(entry) && { comparesPrevious: true }),
     ...(skipsIfUnsupported(entry) && { skipsIfUnsupported: true }),
-    plan: { ...withoutDerivedFields({ ...plan, target }), plugins },
+    plan: { ...hashedPlan({ ...plan, target }, entry.registry.faults), plugins },
   };
 }

@@ -15,7 +15,7 @@ import type { Attempt } from "../attempt.ts";
 import { createJournal, hasHeartbeat, readJournals, type SuiteJournal, takeOwnership } from "../folder/journal.ts";
 import type { JournalHeader } from "../folder/journal-format.ts";
 import type { Suite } from "../suite.ts";
-import { digestOf } from "./digest.ts";
+import { digestOf, possibleDigests } from "./digest.ts";
 import type { ProbeTimes } from "./host-probes.ts";
 import { findRebuiltTarget } from "./replaced-builds.ts";
 import type { RunRequest } from "./run-once.ts";
@@ -58,7 +58,8 @@ export async function openSuiteRun(options: Omit<SuiteRunOptions, "run">): Promi
   const { suite, reportsDir, seed, shard, randomSeed, now, startOver, version, progress, pods } = options;
   checkReportsDir(reportsDir);
   refuseForeignFiles(reportsDir);
-  const asks = JSON.stringify([digestOf(suite), suite.label, shard, ...(pods === undefined ? [] : [pods])]);
+  const asksWith = (digest: string): string =>
+    JSON.stringify([digest, suite.label, shard, ...(pods === undefined ? [] : [pods])]);
   const last = readJournals(reportsDir, suite.name).at(-1);
   if (last?.owner === "running")
     throw new RunError(`${last.folder}: this suite is already running; choose another directory with --out`, "usage");
@@ -67,7 +68,8 @@ export async function openSuiteRun(options: Omit<SuiteRunOptions, "run">): Promi
   const isOver = last === undefined || suiteRuns.some(({ night }) => night === last.name);
   if (!isOver) {
     const { header, modifiedMs } = last;
-    const isSame = header.asks === asks && header.faultlineVersion === version && (seed ?? header.seed) === header.seed;
+    const asksSame = possibleDigests(suite).map(asksWith).includes(header.asks);
+    const isSame = asksSame && header.faultlineVersion === version && (seed ?? header.seed) === header.seed;
     const isResumable = !startOver && isSame && Date.now() - modifiedMs < RESUMABLE_MS;
     const attempts = last.attempts.map((attempt) => withOriginalNames(attempt, suite));
     if (isResumable && (await hasSameBuilds(attempts, options)) && (await isAbandoned(last, options))) {
@@ -87,7 +89,7 @@ export async function openSuiteRun(options: Omit<SuiteRunOptions, "run">): Promi
     suite: suite.name,
     seed: seed ?? randomSeed(),
     startedAt: startedAt.toISOString(),
-    asks,
+    asks: asksWith(digestOf(suite)),
     faultlineVersion: version,
     machine: { cpu, cores, usableCores, node, filesystem: filesystemOf(realpathSync(folder)) },
   };

@@ -7,7 +7,6 @@ import { type Action, LOSS_WORDS, type Loss } from "../../model/roles.ts";
 import type { SecurityArguments, SecurityFeature } from "../../model/security.ts";
 import { DEVIATIONS, PROFILES, type StoreTraits } from "../../model/store-traits.ts";
 import { suggestion } from "../../plan/advice.ts";
-import { forEditors } from "../../plan/aliases.ts";
 import {
   argument,
   commandLine,
@@ -19,7 +18,7 @@ import {
   variables,
 } from "../../plan/commands.ts";
 import { duration } from "../../plan/duration.ts";
-import { jsonSchemaOf } from "../../plan/json-schema.ts";
+import { forEditors, jsonSchemaOf } from "../../plan/json-schema.ts";
 import { logPatterns } from "../../plan/log-patterns.ts";
 
 /** A version may become part of a path, so it has no slash and does not start with a dot. */

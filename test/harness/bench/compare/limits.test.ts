@@ -31,7 +31,7 @@ test("a limit names a metric of the measured phase, and how much worse it may be
   for (const [text, figure, share] of [
     ["put.steady.p99 +10%", "put.steady.p99", 0.1],
     [" request.steady.cpu  2.5 % ", "request.steady.cpu", 0.025],
-    ["put.steady.longest +10%", "put.steady.longest", 0.1],
+    ["put.steady.max +10%", "put.steady.max", 0.1],
     ["put.steady.p98.50 +10%", "put.steady.p98.5", 0.1],
     ["request.steady.capacity -10%", "request.steady.capacity", -0.1],
     ["member.steady.memory +10%", "member.steady.memory", 0.1],
@@ -44,7 +44,7 @@ test("a limit names a metric of the measured phase, and how much worse it may be
     ["request.steady.capacity +10%", /lower is worse/],
     ["request.steady.capacity -100%", /lower is worse/],
     ["put.stedy.p99 +10%", /no metric "put\.stedy\.p99"; did you mean put\.steady\.p99\?/],
-    ["put.steady.rate +10%", /cannot be compared: only latency, CPU/],
+    ["put.steady.throughput +10%", /cannot be compared: only latency, CPU/],
     ["get-serializable.run.staleness +10%", /cannot be compared/],
     ["put.steady.p99 1.5x", /a factor must be from 2x to 1000x/],
     ["put.steady.p99 -3x", /without a sign/],

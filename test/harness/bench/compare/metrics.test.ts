@@ -18,7 +18,7 @@ function errorOf(text: string, durationMs = 20_000): string {
 test("a comparison refuses the thresholds that its runs can never decide", () => {
   for (const text of ["put.healthy.p50 < 1s", "put@n1.run.p50 < 1s", "member.run.memory-growth < 1MB/h"])
     assert.match(errorOf(text), /^a comparison does not measure /, text);
-  for (const text of ["put.steady.p75 < 1s", "put.run.longest < 1s", "get-serializable.run.p50 < 1s"])
+  for (const text of ["put.steady.p75 < 1s", "put.run.max < 1s", "get-serializable.run.p50 < 1s"])
     assert.equal(errorOf(text), "");
 });
 
@@ -55,5 +55,5 @@ test("a measure's row says whether the median or the worst run decides", () => {
     return evaluateOverRuns(threshold, runs).value;
   };
   assert.deepEqual(["put.run.p99", "member.run.memory"].map(combined), [2, 2]);
-  assert.deepEqual(["put.run.longest", "cluster.run.elections", "get-serializable.run.age"].map(combined), [9, 9, 9]);
+  assert.deepEqual(["put.run.max", "cluster.run.elections", "get-serializable.run.age"].map(combined), [9, 9, 9]);
 });

@@ -163,7 +163,7 @@ test("an injection that failed halfway, and a kill from outside, excuse errors a
 
 test("a threshold on errors sets the plan's own limit, for the requests that it covers", () => {
   const put = between(0, 8, INTERNAL);
-  for (const own of ["put.steady.errors < 30%", "request.run.unanswered <= 20%"])
+  for (const own of ["put.steady.errors < 30%", "request.run.errors <= 20%"])
     assert.equal(kindOf({ put, thresholds: [own] }), "pass,planned-errors", own);
   for (const other of ["put.steady.errors < 10%", "look-back.steady.errors < 30%", "put.steady.errors > 30%"])
     assert.equal(kindOf({ put, thresholds: [other] }), "liveness", other);

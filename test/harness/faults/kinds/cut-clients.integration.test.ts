@@ -27,8 +27,8 @@ function talk(address: string | undefined): Talk {
 
 for (const [as, expected] of [
   // Healing closes the connections that were hanging.
-  ["silence", "ended"],
-  ["refusal", "ECONNREFUSED"],
+  ["drop", "ended"],
+  ["reject", "ECONNREFUSED"],
   ["reset", "ECONNRESET"],
 ] as const)
   test(`cut-clients (${as}) blocks only the member's clients, until it is healed`, async (t) => {
@@ -38,7 +38,7 @@ for (const [as, expected] of [
     assert.equal(await talk(listen.get(peerProxy("n2", "n1"))).outcome, "answered");
     assert.equal(await talk(listen.get(clientProxy("n1"))).outcome, "answered");
     const { sent, outcome } = talk(listen.get(clientProxy("n2")));
-    if (as === "silence") await sent;
+    if (as === "drop") await sent;
     else assert.equal(await outcome, expected);
     await fault.heal();
     assert.equal(await outcome, expected);

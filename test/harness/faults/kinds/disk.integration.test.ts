@@ -108,7 +108,7 @@ test("a slow disk that stops every write has had an effect, although no fsync ha
 test("a lossy disk loses no acknowledged write", { timeout }, async (t) => {
   await serves();
   const { kv } = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
-  const { effect, metrics, heal } = begin({ kind: "disk", is: "forgetful", member: "all" }, cluster);
+  const { effect, metrics, heal } = begin({ kind: "disk", is: "lossy", member: "all" }, cluster);
   const { sustain, verifyAtEnd } = await effect;
   assert.equal(await verifyAtEnd?.(), "n1 wrote nothing that could be dropped");
   await kv.put({ key: bytes("kept"), value: bytes("x") }, LONG_TIMEOUT);
@@ -131,6 +131,6 @@ test("a disk fault that the target does not support is refused before the run, w
       { is, member: "leader" },
       { initial: own, others: new Map(), whyNoDiskFault: (each) => whyNoDiskFault(own, each) },
     ) ?? "none";
-  assert.match(refusal(etcd, "forgetful"), /^no lossy disk: .*only this package's etcd-ts/);
+  assert.match(refusal(etcd, "lossy"), /^no lossy disk: .*only this package's etcd-ts/);
   assert.match(refusal(other, "slow"), /^no slow disk: this target's syncs cannot be delayed/);
 });

@@ -20,8 +20,8 @@ const timeout = 90_000;
 const latency = (settings: Partial<Fault>): Fault => ({
   kind: "latency",
   between: "members",
-  of: null,
-  way: null,
+  member: null,
+  direction: null,
   delayMs: 0,
   jitterMs: 0,
   kilobytesPerSecond: null,
@@ -50,20 +50,20 @@ test("latency toxics are placed on exactly the selected links", { timeout }, asy
   const all = await toxicsFor({});
   assert.equal(all.length, 12, "six ordered pairs, each with an upstream and a downstream toxic");
   assert.ok(all.every((each) => /^peer-n\d-n\d (up|down)stream latency$/.test(each)));
-  assert.deepEqual(await toxicsFor({ of: "leader", way: "out" }), [
+  assert.deepEqual(await toxicsFor({ member: "leader", direction: "out" }), [
     "peer-n1-n2 downstream latency",
     "peer-n2-n1 upstream latency",
     "peer-n2-n3 upstream latency",
     "peer-n3-n2 downstream latency",
   ]);
-  assert.deepEqual(await toxicsFor({ of: "leader", way: "in" }), [
+  assert.deepEqual(await toxicsFor({ member: "leader", direction: "in" }), [
     "peer-n1-n2 upstream latency",
     "peer-n2-n1 downstream latency",
     "peer-n2-n3 downstream latency",
     "peer-n3-n2 upstream latency",
   ]);
-  assert.equal((await toxicsFor({ of: "leader" })).length, 8);
-  assert.deepEqual(await toxicsFor({ between: "clients", of: "leader", kilobytesPerSecond: 9 }), [
+  assert.equal((await toxicsFor({ member: "leader" })).length, 8);
+  assert.deepEqual(await toxicsFor({ between: "clients", member: "leader", kilobytesPerSecond: 9 }), [
     "client-n2 downstream bandwidth",
     "client-n2 downstream latency",
     "client-n2 upstream bandwidth",
@@ -91,11 +91,11 @@ async function measureAll(cluster: LaunchedCluster): Promise<void> {
   // With a bandwidth limit, the probe takes 50 ms to transfer, and the round trip must take at least half of that.
   const cases: readonly (readonly [settings: Partial<Fault>, minMs: number])[] = [
     [{ delayMs: 100, jitterMs: 10 }, 180],
-    [{ delayMs: 100, of: "leader" }, 200],
-    [{ delayMs: 100, of: "follower", way: "in" }, 100],
+    [{ delayMs: 100, member: "leader" }, 200],
+    [{ delayMs: 100, member: "follower", direction: "in" }, 100],
     [{ kilobytesPerSecond: 100 }, 25],
-    [{ kilobytesPerSecond: 100, of: "leader", way: "in" }, 25],
-    [{ kilobytesPerSecond: 100, of: "leader", way: "out" }, 25],
+    [{ kilobytesPerSecond: 100, member: "leader", direction: "in" }, 25],
+    [{ kilobytesPerSecond: 100, member: "leader", direction: "out" }, 25],
     [{ between: "clients", delayMs: 100, kilobytesPerSecond: 100 }, 225],
   ];
   for (const [settings, minMs] of cases) {

@@ -24,20 +24,20 @@ const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const etcd = (version: string): ServerBuild => buildOf(`etcd@${version}`);
 
 test("Go etcd upgrades one minor version at a time, and downgrades only from 3.6 on", () => {
-  const allowed = (from: string, to: string, back: boolean): boolean =>
-    whyNoUpgrade(etcd(from), etcd(to), { back }) === null;
+  const allowed = (from: string, to: string, rollback: boolean): boolean =>
+    whyNoUpgrade(etcd(from), etcd(to), { rollback }) === null;
   assert.equal(allowed("3.4.23", "3.5.9", false), true);
   assert.equal(allowed("3.4.23", "3.5.9", true), false, "3.5 data does not go back to 3.4");
   assert.equal(allowed("3.5.9", "3.4.23", false), false);
   assert.equal(allowed("3.5.9", "3.6.0", true), true);
   assert.equal(allowed("3.7.3", "3.6.17", true), true);
   assert.equal(allowed("3.5.9", "3.5.30", true), true);
-  assert.match(whyNoUpgrade(etcd("3.5.9"), etcd("3.7.3"), { back: false }) ?? "", /one minor version at a time/);
+  assert.match(whyNoUpgrade(etcd("3.5.9"), etcd("3.7.3"), { rollback: false }) ?? "", /one minor version at a time/);
   assert.match(
-    whyNoUpgrade(ETCD_TS, etcd("3.7.3"), { back: false }) ?? "",
+    whyNoUpgrade(ETCD_TS, etcd("3.7.3"), { rollback: false }) ?? "",
     /^etcd-ts and Go etcd have different data formats/,
   );
-  assert.equal(whyNoUpgrade(ETCD_TS, ETCD_TS, { back: true }), null);
+  assert.equal(whyNoUpgrade(ETCD_TS, ETCD_TS, { rollback: true }), null);
 });
 
 test("the cluster's version changes only with the minor version", () => {
@@ -96,7 +96,7 @@ test("an upgrade restarts one member at a time and loses no data", {
   cluster.onExit(() => {
     mostDown = Math.max(mostDown, cluster.members.filter(({ pid }) => pid === null).length);
   });
-  const { effect, metrics, heal } = begin({ kind: "upgrade", to: "other", back: false }, cluster);
+  const { effect, metrics, heal } = begin({ kind: "upgrade", to: "other", rollback: false }, cluster);
   const { members, sustain } = await effect;
   assert.deepEqual([...members].sort(), ["n1", "n2", "n3"]);
   await sustain?.(AbortSignal.abort());
@@ -125,7 +125,7 @@ test("no fault's client sends Status to a member that is leaving", { timeout }, 
 test("an upgrade fails if a member reports an unexpected version", { timeout }, async (t) => {
   const program = { ...ETCD_TS, version: "9.9.9" };
   const cluster = await launch(t, new Map([["other", program]]));
-  const { effect, heal } = begin({ kind: "upgrade", to: "other", back: false }, cluster);
+  const { effect, heal } = begin({ kind: "upgrade", to: "other", rollback: false }, cluster);
   const { sustain } = await effect;
   await assert.rejects(sustain?.(AbortSignal.abort()) ?? Promise.resolve(), /but reports version 3\.\d+\.\d+$/);
   await heal();

@@ -96,5 +96,5 @@ test("only a replacement fires the triggers of membership changes", () => {
 test("a stored plan keeps `by`, and a released upgrade does not gain it", () => {
   const plan = planWith([to("3.6.9"), to("3.7.5", REPLACED)]);
   assert.deepEqual(read(planText(plan, BUILT_IN)), plan);
-  assert.deepEqual(plan.faults[0].fault, { kind: "upgrade", to: "etcd@3.6.9", back: false });
+  assert.deepEqual(plan.faults[0].fault, { kind: "upgrade", to: "etcd@3.6.9", rollback: false });
 });

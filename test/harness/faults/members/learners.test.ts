@@ -19,8 +19,8 @@ test("`defragment` picks only voters, in turn and all at once", async (t) => {
     metric: () => undefined,
     maintain: (call) => call(),
   };
-  const firstRound = async (together?: number): Promise<readonly string[]> => {
-    const fault = await DEFRAGMENT.inject({ everyMs: 1, together }, context);
+  const firstRound = async (concurrency?: number): Promise<readonly string[]> => {
+    const fault = await DEFRAGMENT.inject({ everyMs: 1, concurrency }, context);
     await fault.sustain(AbortSignal.abort());
     return picked.splice(0);
   };

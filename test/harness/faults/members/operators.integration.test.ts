@@ -51,7 +51,7 @@ after(async () => {
 const WORK: readonly (readonly [Fault, string])[] = [
   [{ kind: "compact", everyMs: 1, keep: 10 }, "compactions"],
   [{ kind: "defragment", everyMs: 1 }, "defragmentations"],
-  [{ kind: "defragment", everyMs: 1, together: 3 }, "defragmentations"],
+  [{ kind: "defragment", everyMs: 1, concurrency: 3 }, "defragmentations"],
   [{ kind: "save-snapshots", everyMs: 1 }, "snapshots"],
   [{ kind: "move-leader", everyMs: 1 }, "handovers"],
   [{ kind: "replace-member", member: "follower", learner: true }, "replaced after"],

@@ -33,8 +33,8 @@ test("a minority is isolated as a group and leaves a quorum; a majority is isola
       spares: [],
       leader: async () => ({ member: "n2", term: 1 }),
     };
-    const of = (choice: GroupChoice, way: "in" | "out" | null = null): Promise<Isolation> =>
-      isolate(choice, way, {
+    const of = (choice: GroupChoice, direction: "in" | "out" | null = null): Promise<Isolation> =>
+      isolate(choice, direction, {
         cluster: cluster as never,
         prng: new Prng(count),
         interrupted: new AbortController().signal,
@@ -72,14 +72,14 @@ test("the halves of a bridge meet in a follower, and each member of a ring sees 
 
 test("a one-way partition blocks one direction and verifies that the other is open", { timeout }, async (t) => {
   const { cluster } = await fakeCluster(t);
-  const { effect, metrics, heal } = begin({ kind: "partition", isolate: "leader", way: "in" }, cluster);
+  const { effect, metrics, heal } = begin({ kind: "partition", isolate: "leader", direction: "in" }, cluster);
   const { verifyAtEnd } = await effect;
   assert.equal(await verifyAtEnd?.(), null);
   assert.equal(metrics.get("held back"), undefined, "our own probe is not reported as blocked traffic");
   await heal();
 });
 
-for (const as of Object.values(CUT_MODES).filter((mode) => mode !== "blackhole"))
+for (const as of CUT_MODES.filter((mode) => mode !== "blackhole"))
   test(`connections that a cut (${as}) closes are counted`, { timeout }, async (t) => {
     const { cluster, listen } = await fakeCluster(t);
     const address = listen.get(clientProxy("n2")) ?? "";
@@ -88,7 +88,7 @@ for (const as of Object.values(CUT_MODES).filter((mode) => mode !== "blackhole")
     const { verifyAtEnd } = await effect;
     // A rejected connection is already closed.
     if (!peer.closed) peer.socket.write(Buffer.alloc(5000));
-    if (as !== "silence") await eventually(() => peer.closed);
+    if (as !== "drop") await eventually(() => peer.closed);
     else await eventually(async () => (await verifyAtEnd?.()) === null);
     assert.equal(await verifyAtEnd?.(), null);
     assert.ok((metrics.get("connections cut") ?? 0) >= 1);
@@ -97,7 +97,7 @@ for (const as of Object.values(CUT_MODES).filter((mode) => mode !== "blackhole")
 
 test("a cut whose toxics were removed externally is unproven", { timeout }, async (t) => {
   const { cluster, toxiproxy, listen } = await fakeCluster(t);
-  const { effect, heal } = begin({ kind: "cut-clients", member: "leader", as: "silence" }, cluster);
+  const { effect, heal } = begin({ kind: "cut-clients", member: "leader", as: "drop" }, cluster);
   const { verifyAtEnd } = await effect;
   await toxiproxy.reset();
   const peer = await dial(t, listen.get(clientProxy("n2")) ?? "");

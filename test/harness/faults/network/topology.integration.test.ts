@@ -16,7 +16,7 @@ import { fakeCluster, killable } from "../support.ts";
 /** n1 and n3 are in east, and n2 is in west. */
 const TOPOLOGY: Topology = { sites: ["east", "west"], rttMs: 41, clients: "east" };
 const NEVER = new AbortController().signal;
-const LATENCY = { kind: "latency", of: null, way: null, delayMs: 30, jitterMs: 0, kilobytesPerSecond: null };
+const LATENCY = { kind: "latency", member: null, direction: null, delayMs: 30, jitterMs: 0, kilobytesPerSecond: null };
 
 async function sites(t: TestContext, topology = TOPOLOGY) {
   const fake = await fakeCluster(t);
@@ -76,11 +76,11 @@ test("faults take exactly the links of a site or a name, and the sites' delay ou
   const across = ["peer-n1-n2", "peer-n2-n1", "peer-n2-n3", "peer-n3-n2"];
   const cases: readonly (readonly [Fault, readonly string[]])[] = [
     [{ kind: "partition", isolate: { site: "east" } }, across],
-    [{ kind: "partition", isolate: { site: "west" }, as: "refusal" }, []],
+    [{ kind: "partition", isolate: { site: "west" }, as: "reject" }, []],
     [{ kind: "cut-link", between: "east/west", as: "reset" }, across],
     [{ kind: "cut-link", between: "n2/n1" }, ["peer-n1-n2", "peer-n2-n1"]],
-    [{ ...LATENCY, between: "members", of: { site: "east" } }, across],
-    [{ ...LATENCY, between: "clients", of: { site: "east" } }, ["client-n1", "client-n3"]],
+    [{ ...LATENCY, between: "members", member: { site: "east" } }, across],
+    [{ ...LATENCY, between: "clients", member: { site: "east" } }, ["client-n1", "client-n3"]],
     [{ kind: "packet-loss", between: "west/n3", member: null, direction: null, percent: 1 }, across.slice(2)],
   ];
   for (const [fault, proxies] of cases) {

@@ -24,7 +24,7 @@ import { Lease } from "../../../../src/proto/gen/rpc.ts";
 import { eventually } from "../../../support/etcd-server.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
-const PLAN: LeasePlan = { count: 6, ttlSeconds: 5, keepAliveEveryMs: 10, through: "any", abandon: false };
+const PLAN: LeasePlan = { count: 6, ttlSeconds: 5, keepAliveEveryMs: 10, via: "any", abandon: false };
 /** Close to the largest signed 64-bit id. */
 const FIRST_LEASE = 0x7fff_ffff_ffff_fff0n;
 
@@ -181,14 +181,14 @@ test("leases are granted, kept alive through the members in turn, and queried at
 });
 
 test("through followers, the initial leader gets no requests", async () => {
-  await withLeases({ plan: { through: "followers" }, leader: "n2" }, async ({ servers, until }) => {
+  await withLeases({ plan: { via: "followers" }, leader: "n2" }, async ({ servers, until }) => {
     await until((all) => leasesOf(all, "n1", "n3").every((count) => count === 3));
     assert.equal(servers[1]?.connections, 0);
   });
 });
 
 test("through every member, a lease is kept alive by each", async () => {
-  await withLeases({ plan: { through: "every", count: 1 } }, async ({ until }) => {
+  await withLeases({ plan: { via: "every", count: 1 } }, async ({ until }) => {
     await until((all) => leasesOf(all, "n1", "n2", "n3").every((count) => count === 1));
   });
 });
@@ -359,7 +359,7 @@ test("opening fails at once if the store does not implement LeaseGrant", async (
 
 test("through followers, opening fails if there is no leader", async () => {
   await assert.rejects(
-    withLeases({ plan: { through: "followers" }, leader: null }, () => Promise.resolve()),
+    withLeases({ plan: { via: "followers" }, leader: null }, () => Promise.resolve()),
     /through followers: there is no leader/,
   );
 });

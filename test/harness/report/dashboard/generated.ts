@@ -96,7 +96,7 @@ export function generatedHistory({ length, plans, metrics, seed, failures }: Sha
   });
 }
 
-const MEASURES = ["p50", "p99", "longest", "outage", "unanswered", "rate"] as const;
+const MEASURES = ["p50", "p99", "max", "outage", "errors", "throughput"] as const;
 
 /** 30 metrics that cover times, percentages and rates. */
 const METRICS: readonly SuiteMetric[] = [
@@ -108,8 +108,8 @@ const METRICS: readonly SuiteMetric[] = [
 ].flatMap((where, i) =>
   MEASURES.map((measure, k): SuiteMetric => {
     const name = `${where}.${measure}`;
-    if (measure === "unanswered") return { name, value: 0.02 * (i + 1), unit: "share", better: "lower" };
-    if (measure === "rate") return { name, value: 400 * (i + 1), unit: "per-second", better: "higher" };
+    if (measure === "errors") return { name, value: 0.02 * (i + 1), unit: "share", better: "lower" };
+    if (measure === "throughput") return { name, value: 400 * (i + 1), unit: "per-second", better: "higher" };
     return { name, value: 1.3e6 * (i + 1) * 5 ** k, unit: "ns", better: "lower" };
   }),
 );

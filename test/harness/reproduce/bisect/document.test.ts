@@ -71,7 +71,7 @@ test("the result counts what was waived and discarded, also before the bisection
   const observations = verdicts.map((verdict) => observationOf(trialOf(verdict, []), CRASH));
   saveRecord(folder, { version: 1, question: "q", seed: 1, builds: { c0: { title: "old", observations } } });
   const found = { kind: "found", good: GOOD, bad: BAD, confidence: 1, candidates: [BAD], merges: [] };
-  const { outcome } = await saveBisection(bisectionOf(folder, found, resumeRecord(folder, "q").builds), () => "");
+  const { outcome } = await saveBisection(bisectionOf(folder, found, resumeRecord(folder, ["q"]).builds), () => "");
   assert.equal(outcome.status, "PASS");
   assert.deepEqual(outcome.waived, [
     { by: "discarded-run", count: 2 },

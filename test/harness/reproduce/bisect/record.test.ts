@@ -13,14 +13,14 @@ const VERSION_1 = `{"version":1,"question":"q","seed":7,"ratePerSecond":100,"bui
 test("a record resumes only its own question, and its failed builds are tried again", (t) => {
   const folder = temporaryDirectory(t);
   const file = join(folder, "bisect-runs.json");
-  assert.throws(() => resumeRecord(folder, "q"), /is not the folder of a bisection$/);
+  assert.throws(() => resumeRecord(folder, ["q"]), /is not the folder of a bisection$/);
   writeFileSync(file, VERSION_1);
-  const record = resumeRecord(folder, "q");
+  const record = resumeRecord(folder, ["q"]);
   const kinds = observationsOf(record, "3.5.4").map(({ kind }) => kind);
   assert.deepEqual(kinds, ["failed", "clean", "measured", "inconclusive"]);
   saveRecord(folder, record);
-  assert.deepEqual(resumeRecord(folder, "q"), record);
-  assert.throws(() => resumeRecord(folder, "another"), /is a bisection with other ends/);
+  assert.deepEqual(resumeRecord(folder, ["q"]), record);
+  assert.throws(() => resumeRecord(folder, ["another"]), /is a bisection with other ends/);
   writeFileSync(file, VERSION_1.replace("first", "../first"));
-  assert.throws(() => resumeRecord(folder, "q"), /is damaged: .*run: expected a path inside the folder/);
+  assert.throws(() => resumeRecord(folder, ["q"]), /is damaged: .*run: expected a path inside the folder/);
 });

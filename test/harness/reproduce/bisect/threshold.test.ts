@@ -52,7 +52,7 @@ function documentOf(folder: string, failure: typeof FOLLOWED, runs: readonly (re
     { title, observations: runs[i].map((trial) => observationOf(trial, failure)) },
   ]);
   saveRecord(folder, { version: 1, question: "", seed: 1, builds: Object.fromEntries(builds) });
-  const record = resumeRecord(folder, "");
+  const record = resumeRecord(folder, [""]);
   const session = { plan: PLAN, folder, series: new Series(new FakeContext()), registry: BUILT_IN, record, good, bad };
   const bisection = {
     session,

@@ -16,7 +16,7 @@ import { FakeContext } from "../../run/series/series-context.ts";
 import { CRASH, doubt, EXPIRY, verdictOf } from "../failures.ts";
 import { planWith, trialWith, verdictWith } from "../thresholds.ts";
 
-const PLAN = planWith(["put.run.longest < 9s", "put.run.outage > 1s", "put.run.outage < 5s"]);
+const PLAN = planWith(["put.run.max < 9s", "put.run.outage > 1s", "put.run.outage < 5s"]);
 const CRASHED = { facts: { crashed: ["n1"] } };
 const run = (outage: number, max = 1, circumstances = {}): Trial =>
   trialWith(PLAN, { "put.run.outage": outage, "put.run.max": max }, circumstances);
@@ -29,14 +29,14 @@ function chosen(recorded: Trial | null, name?: string, plan = PLAN): string | nu
 test("a threshold is chosen unasked only from a run that has no other failure", () => {
   assert.equal(chosen(run(8)), "threshold put.run.outage < 5s");
   assert.equal(chosen(run(0)), "threshold put.run.outage > 1s");
-  assert.equal(chosen(run(8, 10)), "threshold put.run.longest < 9s");
+  assert.equal(chosen(run(8, 10)), "threshold put.run.max < 9s");
   assert.equal(chosen(run(8, 1, CRASHED)), "crash");
   assert.deepEqual([chosen(null), chosen(run(2)), chosen(run(8, 1, { isStalled: true }))], [null, null, null]);
 });
 
-test("--check names a threshold by its metric in any spelling, or by its text", () => {
-  for (const name of ["put.run.max", "put.run.longest", "put.run.max<9s", "threshold put.run.longest < 9s"])
-    assert.equal(chosen(run(8, 10, CRASHED), name), "threshold put.run.longest < 9s", name);
+test("--check names a threshold by its metric, or by its text", () => {
+  for (const name of ["put.run.max", "put.run.max<9s", "threshold put.run.max < 9s"])
+    assert.equal(chosen(run(8, 10, CRASHED), name), "threshold put.run.max < 9s", name);
   assert.equal(chosen(run(8, 10), "put.run.outage"), "threshold put.run.outage < 5s");
   assert.equal(chosen(null, "put.run.outage"), "threshold put.run.outage > 1s and put.run.outage < 5s");
   assert.equal(chosen(null, "put.run.outage > 1s"), "threshold put.run.outage > 1s");
@@ -50,14 +50,14 @@ test("a limit that --set has added or changed since the run is followed too", ()
 
 test("a name that cannot be followed is refused with what can", () => {
   const cases: readonly (readonly [Trial | null, string, RegExp])[] = [
-    [null, "outage", /--check outage: expected one of linearizable, .*, liveness, put.run.longest, put.run.outage$/],
+    [null, "outage", /--check outage: expected one of linearizable, .*, liveness, put.run.max, put.run.outage$/],
     [run(8, 1, CRASHED), "watch", /RUN has no failure "watch"; it has crash, put.run.outage$/],
     [
       null,
       "put.run.p99",
-      /no threshold on put.run.p99 \(it has put.run.longest < 9s, .*--set 'thresholds.\+=put.run.p99 </,
+      /no threshold on put.run.p99 \(it has put.run.max < 9s, .*--set 'thresholds.\+=put.run.p99 </,
     ],
-    [run(8), "put.run.max", /RUN met the threshold put.run.longest < 9s: 1.00 s/],
+    [run(8), "put.run.max", /RUN met the threshold put.run.max < 9s: 1.00 s/],
     [run(8, 10, { isStalled: true }), "put.run.max", /RUN could not decide .*, but the host stalled$/],
   ];
   for (const [recorded, name, message] of cases) assert.throws(() => chosen(recorded, name), message);
@@ -108,7 +108,7 @@ test("a new build that misses the threshold, or another, exits with 1, and one t
   assert.deepEqual(await Promise.all(ends), [
     "broken 1 the new build still misses the threshold LIMIT and LIMIT, in run 2",
     "broken 1 the new build still misses the threshold LIMIT and LIMIT, in run 2",
-    "unknown 1 the new build missed another threshold (put.run.longest < 9s), in run 2",
+    "unknown 1 the new build missed another threshold (put.run.max < 9s), in run 2",
     "broken 2 the new build fails in another way (crash), in run 2",
   ]);
 });
@@ -130,7 +130,7 @@ test("a run that is inconclusive, or has no value that meets the threshold, prov
     assert.deepEqual([kind, outcome.exitCode, threshold.new], ["unknown", 3, []]);
   }
   const { text } = await verify([trialWith(PLAN, {})], [run(2)], "put.run.max");
-  assert.equal(text, "none of 15 runs of the old build could decide the threshold put.run.longest < 9s: not measured");
+  assert.equal(text, "none of 15 runs of the old build could decide the threshold put.run.max < 9s: not measured");
 });
 
 test("unasked, fixed says that only a threshold failed, and prints the command that follows it", async () => {

@@ -4,7 +4,6 @@ import { test } from "node:test";
 import { z } from "zod";
 import { changedKeys } from "../../../../src/harness/metrics/trends/plan-versions.ts";
 import type { PlanFingerprint } from "../../../../src/harness/model/suite-run.ts";
-import { enumWithAliases, withKeyAliases } from "../../../../src/harness/plan/aliases.ts";
 import { duration } from "../../../../src/harness/plan/duration.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import type { PlanKinds } from "../../../../src/harness/plan/schema.ts";
@@ -46,7 +45,7 @@ faults:
 phases:
   - { name: steady, open: { arrivals: poisson, ratePerSecond: 100 }, duration: 10s, via: any,
       mix: { get-linearizable: 75, put: 25, range: 0 } }
-clients: { watchAgainEvery: 1000ms, workers: 1, tokens: simple, deadline: 2s }
+clients: { rewatchEvery: 1000ms, workers: 1, tokens: simple, deadline: 2s }
 name: renamed
 description: Now with a description.
 target: etcd
@@ -82,22 +81,22 @@ test("every edit of the load, the cluster or the faults counts, and its key is n
   }
 });
 
-test("settings that a later release adds or renames leave the fingerprint alone", () => {
+test("settings that a later release adds leave the fingerprint alone", () => {
   const withWorkload = (settings: z.ZodType): PlanKinds => ({
     ...BUILT_IN,
     workloads: [...BUILT_IN.workloads, { name: "extra", description: "", settings }],
   });
-  const before = withWorkload(z.strictObject({ old: z.number() }));
+  const before = withWorkload(z.strictObject({ count: z.number() }));
   const fields = z.strictObject({
-    renamed: z.number(),
+    count: z.number(),
     every: duration.prefault("60s"),
-    mode: enumWithAliases({ drop: "silence" }).prefault("drop"),
+    mode: z.enum(["drop"]).prefault("drop"),
     section: z.strictObject({ size: z.number().default(3) }).prefault({}),
   });
-  const after = withWorkload(withKeyAliases(fields, { renamed: "old" }));
+  const after = withWorkload(fields);
   assert.deepEqual(of(PLAN, after), of(PLAN));
   assert.notEqual(of(`${PLAN}extra: {}`, withWorkload(z.strictObject({}))).id, of(PLAN).id, "a workload that is on");
-  assert.deepEqual(of(`${PLAN}extra: { renamed: 1 }`, after), of(`${PLAN}extra: { old: 1 }`, before));
+  assert.deepEqual(of(`${PLAN}extra: { count: 1 }`, after), of(`${PLAN}extra: { count: 1 }`, before));
 });
 
 test("only plans with short or fractional delays lose the fingerprint that 0.6.0 gave them", () => {

@@ -60,7 +60,7 @@ test("allocated blocks count, also in the runs of a hunt, and each deletion is l
 test("old suite runs and repeated failures lose their folders, but stay in the history", async (t) => {
   const fake = new FakeSuiteRunner();
   t.after(() => fake.remove());
-  const text = "name: own\nbudget: 10m\nmustFail: null\nplans: [steady]\nkeep: { nights: 3, failedOfAKind: 2 }\n";
+  const text = "name: own\nbudget: 10m\nmustFail: null\nplans: [steady]\nkeep: { suiteRuns: 3, failuresPerKind: 2 }\n";
   const suite = await suiteOf(text);
   const names: string[] = [];
   for (let i = 0; i < 5; i++)

@@ -363,7 +363,7 @@ test("a history without fingerprints keeps its series, unless the upgrade revise
   }
 });
 
-test("a metric keeps its baseline and chart when its alias is replaced, and a level of zero is shown as at most the floor", async (t) => {
+test("a metric keeps its baseline and chart across the change of its name, and a level of zero is shown as at most the floor", async (t) => {
   const fake = fakeSuiteRunner(t);
   const runWith = async (name: string, value: number): Promise<DecidedSuiteRun> =>
     await fake.run(await suiteOf(`${HEAD}metrics: [${name}]\nregressions: fail\n`), () => ({

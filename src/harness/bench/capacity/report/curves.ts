@@ -1,6 +1,6 @@
 /** Plots latency against throughput: one plot for each read mode and other request type, one curve for each target. */
 import type { Capacity, RateStep, StepLatency } from "../../../model/capacity.ts";
-import { splitMetricName, standardName } from "../../../model/metric.ts";
+import { splitMetricName } from "../../../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../../model/operations.ts";
 import type { Html } from "../../../report/document/html.ts";
 import { plotGroup } from "../../../report/plot/figure.ts";
@@ -85,7 +85,7 @@ function seriesOf(search: Capacity, name: OperationClass | "request", colour: nu
 /** The thresholds on this request type's p50 and p99. */
 function limitsOf([step]: readonly RateStep[], name: OperationClass | "request", to: number): readonly LimitLine[] {
   return (step?.thresholds ?? []).flatMap(({ figure, text, limit }) => {
-    const { what, place, measure } = splitMetricName(standardName(figure)) ?? {};
+    const { what, place, measure } = splitMetricName(figure) ?? {};
     return what === name && place === undefined && MEASURES.some(({ label }) => label === measure)
       ? { from: 0, to, label: text, value: limit }
       : [];

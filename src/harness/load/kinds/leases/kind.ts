@@ -1,7 +1,6 @@
 /** The workload `leases`: settings, validation and setup. */
 
 import { z } from "zod";
-import { withKeyAliases } from "../../../plan/aliases.ts";
 import { duration, durationOrZero } from "../../../plan/duration.ts";
 import type { Draw } from "../../../plan/ranges.ts";
 import type { WorkloadKind } from "../../kind.ts";
@@ -16,8 +15,8 @@ const KEEPALIVE_MIN_MS = 10;
 /** A revocation, the queries before and after it, a last keepalive, and the new grant. */
 const RECORDS_PER_REPLACEMENT = 5;
 
-const settings: z.ZodType<LeasePlan> = withKeyAliases(
-  z.strictObject({
+const settings: z.ZodType<LeasePlan> = z
+  .strictObject({
     count: z.int().min(1).max(LEASES_MAX).describe("Number of leases."),
     ttl: durationOrZero.describe("TTL of each lease, in whole seconds."),
     keepAliveEvery: durationOrZero.describe("Interval between a lease's keepalives."),
@@ -41,30 +40,29 @@ const settings: z.ZodType<LeasePlan> = withKeyAliases(
         `TTL of those leases, in whole seconds, up to ${ABANDONED_TTL_MAX_MINUTES}m. If none has expired when the load ends, the run waits for one. Default: the store's minimum.`,
       )
       .optional(),
-  }),
-  { via: "through" },
-).transform(({ count, ttl, keepAliveEvery, through, replaceEvery, abandon, abandonedTtl }, context): LeasePlan => {
-  if (ttl < 1000 || ttl % 1000 !== 0)
-    context.addIssue({ code: "custom", path: ["ttl"], message: "must be whole seconds, at least 1s" });
-  if (keepAliveEvery >= ttl || keepAliveEvery < KEEPALIVE_MIN_MS)
-    context.addIssue({
-      code: "custom",
-      path: ["keepAliveEvery"],
-      message: `must be at least ${KEEPALIVE_MIN_MS}ms and less than the ttl`,
-    });
-  const refusal = abandonedTtl === undefined ? null : whyNotAbandonedTtl(abandonedTtl, abandon);
-  if (refusal !== null) context.addIssue({ code: "custom", path: ["abandonedTtl"], message: refusal });
-  const replaced = replaceEvery === undefined ? {} : { replaceEveryMs: replaceEvery };
-  return {
-    count,
-    ttlSeconds: ttl / 1000,
-    keepAliveEveryMs: keepAliveEvery,
-    through,
-    ...replaced,
-    ...(abandon === undefined ? {} : { abandon }),
-    ...(abandonedTtl === undefined ? {} : { abandonedTtlSeconds: abandonedTtl / 1000 }),
-  };
-});
+  })
+  .transform(({ count, ttl, keepAliveEvery, via, replaceEvery, abandon, abandonedTtl }, context): LeasePlan => {
+    if (ttl < 1000 || ttl % 1000 !== 0)
+      context.addIssue({ code: "custom", path: ["ttl"], message: "must be whole seconds, at least 1s" });
+    if (keepAliveEvery >= ttl || keepAliveEvery < KEEPALIVE_MIN_MS)
+      context.addIssue({
+        code: "custom",
+        path: ["keepAliveEvery"],
+        message: `must be at least ${KEEPALIVE_MIN_MS}ms and less than the ttl`,
+      });
+    const refusal = abandonedTtl === undefined ? null : whyNotAbandonedTtl(abandonedTtl, abandon);
+    if (refusal !== null) context.addIssue({ code: "custom", path: ["abandonedTtl"], message: refusal });
+    const replaced = replaceEvery === undefined ? {} : { replaceEveryMs: replaceEvery };
+    return {
+      count,
+      ttlSeconds: ttl / 1000,
+      keepAliveEveryMs: keepAliveEvery,
+      via,
+      ...replaced,
+      ...(abandon === undefined ? {} : { abandon }),
+      ...(abandonedTtl === undefined ? {} : { abandonedTtlSeconds: abandonedTtl / 1000 }),
+    };
+  });
 
 function whyNotAbandonedTtl(ttlMs: number, abandon: LeasePlan["abandon"]): string | null {
   if (abandon === false) return "has no effect with `abandon: false`";
@@ -106,14 +104,14 @@ export const LEASES: WorkloadKind<LeasePlan> = {
   requires: ["etcd-api", "lease.grant", "lease.attach", "lease.keep-alive", "lease.time-to-live", "lease.revoke"],
   recordsAllWrites: true,
   isScheduled: true,
-  recordsPerSecond({ count, keepAliveEveryMs, through, replaceEveryMs = Number.POSITIVE_INFINITY }, { members }) {
-    const keepalives = (count * (through === "every" ? members : 1) * 1000) / keepAliveEveryMs;
+  recordsPerSecond({ count, keepAliveEveryMs, via, replaceEveryMs = Number.POSITIVE_INFINITY }, { members }) {
+    const keepalives = (count * (via === "every" ? members : 1) * 1000) / keepAliveEveryMs;
     const replacements = (count * 1000) / replaceEveryMs;
     return { leaseRecords: keepalives + replacements * RECORDS_PER_REPLACEMENT };
   },
   mostLeases: ({ count, abandon = true }) => count + Number(abandon),
-  validate: ({ through }, { members }) =>
-    through === "followers" && members === 1
+  validate: ({ via }, { members }) =>
+    via === "followers" && members === 1
       ? [{ path: ["leases", "via"], message: "a single member has no followers" }]
       : [],
   async open(plan, context) {

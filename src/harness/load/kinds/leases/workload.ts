@@ -56,7 +56,7 @@ export interface LeasePlan {
    * Where a lease's keepalives go: to one member, chosen round-robin among all (`any`) or among the followers at the
    * start of the load (`followers`), or to each member (`every`). There is no failover.
    */
-  readonly through: "any" | "followers" | "every";
+  readonly via: "any" | "followers" | "every";
   /** Each lease is revoked and replaced after this long, staggered evenly. Default: never. */
   readonly replaceEveryMs?: number;
   /** How many extra leases at a time are left to expire. `true`, the default, means one. */
@@ -412,7 +412,7 @@ export class Leases {
     this.#held.push(lease);
     this.#renewed.add(lease);
     this.#unrevoked.add(lease);
-    const shares = plan.through === "every" ? this.#streams : [this.#streams[index % this.#streams.length] ?? []];
+    const shares = plan.via === "every" ? this.#streams : [this.#streams[index % this.#streams.length] ?? []];
     for (const share of shares) {
       const stream = share[Math.floor(index / this.#streams.length) % share.length];
       assert(stream !== undefined, "every lease has a stream of each member that keeps it");
@@ -536,7 +536,7 @@ function outcomeFrom({ error, ttlSeconds }: Result): LeaseRecord["outcome"] {
 }
 
 function chosen({ plan, members, leader }: LeasesOptions): readonly LoadMember[] {
-  if (plan.through !== "followers") return members;
+  if (plan.via !== "followers") return members;
   if (leader === null) throw new LoadError("cannot send keepalives through followers: there is no leader");
   return members.filter(({ name }) => name !== leader);
 }

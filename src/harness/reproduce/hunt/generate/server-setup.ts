@@ -34,7 +34,7 @@ export interface Upgrade extends NonNullable<SearchSpace["other"]> {
 /** The upgrade of most swarm plans, if the hunt has a second build. */
 export function upgradeOf(draw: Draw, { builds, other }: SearchSpace): Upgrade | undefined {
   if (other === undefined || draw.members === 1 || !draw.chance(0.7)) return undefined;
-  const rollback = draw.chance(0.3) && whyNoUpgrade(builds.initial, other.build, { back: true }) === null;
+  const rollback = draw.chance(0.3) && whyNoUpgrade(builds.initial, other.build, { rollback: true }) === null;
   return {
     ...other,
     fault: { [UPGRADE.name]: { to: other.target, rollback }, phase: FAULT_PHASE },

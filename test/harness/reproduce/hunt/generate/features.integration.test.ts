@@ -87,10 +87,7 @@ const BUGS: Readonly<Record<string, Readonly<Record<string, readonly [number, (p
     18089: [
       2,
       (plan) =>
-        plan.clients.watchFrom === "oldest" &&
-        plan.clients.watchAgainEveryMs !== null &&
-        compacts(plan) &&
-        deletes(plan),
+        plan.clients.watchFrom === "oldest" && plan.clients.rewatchEveryMs !== null && compacts(plan) && deletes(plan),
     ],
     18667: [4, (plan) => plan.members > 1 && hasOperation(plan, "look-back") && compacts(plan)],
     20221: [0.8, (plan) => snapshotsLiveMember(plan) && typeof plan.clients.watchFrom === "number"],
@@ -99,7 +96,9 @@ const BUGS: Readonly<Record<string, Readonly<Record<string, readonly [number, (p
       (plan) =>
         hasOperation(plan, "get-linearizable") &&
         hasFault(plan, "move-leader") &&
-        faultsOf(plan, "latency").some(({ fault }) => fault["way"] === "in" && (fault["delayMs"] as number) > 500),
+        faultsOf(plan, "latency").some(
+          ({ fault }) => fault["direction"] === "in" && (fault["delayMs"] as number) > 500,
+        ),
     ],
     21966: [0.2, removesPolledMember],
   },

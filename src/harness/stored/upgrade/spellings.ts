@@ -1,0 +1,88 @@
+/** Where the results of releases up to 0.9.0 repeat the old spellings of their plans and suite files. */
+
+import { standardName } from "../../model/metric.ts";
+import {
+  inStandardSpelling,
+  METRIC_TEXT,
+  OLD_PLAN,
+  type Position,
+  standardSetting,
+  withStandardMeasures,
+} from "../../model/old-spellings.ts";
+import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
+import type { Verdict } from "../../model/verdict.ts";
+
+const withMetricsIn = (...keys: readonly string[]): Readonly<Record<string, Position>> =>
+  Object.fromEntries(keys.map((key) => [key, METRIC_TEXT]));
+
+const SENTENCES = withMetricsIn("headline", "subject", "summary", "details");
+const EVIDENCE: Position = {
+  // A check's sentences quote the user's keys and values.
+  choose: ({ source }) =>
+    (source as { type?: string } | undefined)?.type === "check"
+      ? {}
+      : { under: { ...SENTENCES, source: { under: withMetricsIn("name") } } },
+};
+const OUTCOME: Position = { under: { reasons: EVIDENCE, notes: EVIDENCE } };
+const METRICS: Position = { under: withMetricsIn("name") };
+const COMMAND: Position = { text: standardCommand };
+
+const THRESHOLD = { text: METRIC_TEXT, figure: { text: (name: string) => standardName(withStandardMeasures(name)) } };
+const VERDICT: Position = { under: { ...SENTENCES, outcome: OUTCOME, thresholds: { under: THRESHOLD } } };
+
+/** An entry of the history, or an attempt in a journal. */
+const ENTRY: Position = {
+  under: {
+    ...withMetricsIn("headline", "unmeasured", "missed", "missedBeyondTiming"),
+    command: COMMAND,
+    evidence: EVIDENCE,
+    figures: METRICS,
+    noisyFigures: METRICS,
+    comparison: {
+      under: {
+        changes: { under: { metric: METRIC_TEXT, limit: { under: withMetricsIn("text") } } },
+        bisect: COMMAND,
+      },
+    },
+  },
+};
+
+const RULES: Position = { under: withMetricsIn("text", "metric") };
+const SUITE_RUN: Position = {
+  under: { ...SENTENCES, outcome: OUTCOME, gate: { under: { accepted: RULES, thresholds: RULES } } },
+};
+
+export function standardVerdict(verdict: Verdict): Verdict {
+  return inStandardSpelling(verdict, VERDICT);
+}
+
+/** An entry keeps the name that its suite file gives it. The self-check has none there, and is named after its plan. */
+export function standardEntry<Entry extends Pick<SuiteEntry, "plan" | "part" | "figures">>(stored: Entry): Entry {
+  const entry = inStandardSpelling(stored, ENTRY);
+  // A suite could track a metric under both of its names.
+  const figures = [...new Map(entry.figures.map((metric) => [metric.name, metric])).values()];
+  return { ...entry, figures, ...(isOldSelfCheck(entry) && { plan: OLD_PLAN.standard }) };
+}
+
+export function standardSuiteRun(stored: SuiteRun): SuiteRun {
+  const subjects = stored.runs
+    .filter(isOldSelfCheck)
+    .map((entry) => [runSubject(entry), runSubject({ ...entry, plan: OLD_PLAN.standard })]);
+  const evidence = { under: { subject: { values: Object.fromEntries(subjects) } } };
+  const renamed = inStandardSpelling(stored, { under: { outcome: { under: { reasons: evidence, notes: evidence } } } });
+  return { ...inStandardSpelling(renamed, SUITE_RUN), runs: stored.runs.map(standardEntry) };
+}
+
+function isOldSelfCheck({ part, plan }: Pick<SuiteEntry, "plan" | "part">): boolean {
+  return part === "mustFail" && plan === OLD_PLAN.name;
+}
+
+/** Rewrites a stored command line, which reports show, so that it still runs. */
+export function standardCommand(command: string): string {
+  return withStandardMeasures(command)
+    .replace(new RegExp(`(?<= (?:run|--plan|bisect) )${OLD_PLAN.name}(?= |$)`), OLD_PLAN.standard)
+    .replaceAll(/(?<= --set '?)([^\s=']+)=([^\s']*)/g, (_, written: string, value: string) => {
+      const { path, position = {} } = standardSetting(written);
+      return `${path}=${inStandardSpelling(value, position)}`;
+    });
+}

@@ -1,0 +1,140 @@
+/** What release 0.9.0 stored with every old spelling opens in the standard ones, and its series and hashes continue. */
+import assert from "node:assert/strict";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { readLimits } from "../../../src/harness/bench/compare/limits.ts";
+import { parsePlan } from "../../../src/harness/plan/plan.ts";
+import { shippedFile } from "../../../src/harness/plan/shipped.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { questionHashes } from "../../../src/harness/reproduce/bisect/bisect.ts";
+import { resumeRecord } from "../../../src/harness/reproduce/bisect/record.ts";
+import { loadPlanFile, readThresholdFile } from "../../../src/harness/run/plan-file.ts";
+import { readPlan, readVerdict } from "../../../src/harness/stored/run-files.ts";
+import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
+import { fingerprintOf } from "../../../src/harness/suite/file/fingerprint.ts";
+import { loadSuite } from "../../../src/harness/suite/load.ts";
+import { digestOf } from "../../../src/harness/suite/run/digest.ts";
+import { temporaryDirectory } from "../cluster/support.ts";
+import { fakeSuiteRunner } from "../suite/fake-runner.ts";
+
+const FOLDER = "test/harness/stored/19cfc540/spellings";
+const SUITE_RUN = "20270105-171613-old";
+const HASHES = JSON.parse(readFileSync(`${FOLDER}/hashes.json`, "utf8"));
+const THRESHOLDS = ["put.rest.max < 10s", "put.rest.errors < 50%", "put.rest.throughput > 1/s"];
+
+const planIn = async (name: string) => (await loadPlanFile(join(FOLDER, name))).plan;
+const oldSuite = () => loadSuite(`${FOLDER}/suite.yaml`, { registry: BUILT_IN });
+
+test("a plan file, its run and its pack give one plan, with the stored names of its faults", async () => {
+  const plan = await planIn("old.yaml");
+  for (const name of ["run", "run/plan.yaml", "pack.yaml"]) assert.deepEqual(await planIn(name), plan, name);
+  assert.deepEqual(readPlan(`${FOLDER}/run`), JSON.parse(JSON.stringify(plan)));
+  assert.deepEqual(plan.thresholds, THRESHOLDS);
+});
+
+test("a verdict names its thresholds as the plan does", () => {
+  const { thresholds, outcome } = readVerdict(`${FOLDER}/run`);
+  assert.deepEqual(
+    thresholds.map(({ text, figure }) => [text, figure]),
+    THRESHOLDS.map((text) => [text, text.split(" ")[0]]),
+  );
+  const sources = [...outcome.reasons, ...outcome.notes].filter(({ source }) => source?.type === "threshold");
+  assert.deepEqual(sources.map(({ source }) => source.name).sort(), THRESHOLDS.toSorted());
+});
+
+test("a file of thresholds is read in the standard spelling", async (t) => {
+  const file = join(temporaryDirectory(t), "thresholds.yaml");
+  writeFileSync(file, "- put@n1.steady.p999<5ms\n- put.steady.rate > baseline - 5%\n");
+  assert.deepEqual(await readThresholdFile(file), ["put@n1.steady.p99.9<5ms", "put.steady.throughput > baseline - 5%"]);
+});
+
+// A plan that is changed on purpose starts a new series, and its line must then be removed from hashes.json.
+test("the shipped plans keep their fingerprints", () => {
+  for (const [name, id] of Object.entries(HASHES.fingerprints)) {
+    const file = shippedFile(name) ?? join(FOLDER, name);
+    const plan = parsePlan(readFileSync(file, "utf8"), file, () => 0, BUILT_IN);
+    assert.equal(fingerprintOf(plan, BUILT_IN).id, id, name);
+  }
+});
+
+test("the shipped suites keep their digests", async () => {
+  for (const [name, digest] of Object.entries(HASHES.digests)) {
+    const suite = await loadSuite(name, {
+      registry: BUILT_IN,
+      target: ["ts"],
+      ...(name === "release" && { against: "ts" }),
+    });
+    assert.equal(digestOf(suite), digest, name);
+  }
+});
+
+test("a suite's entries keep their names and fingerprints, and track the stored values", async () => {
+  const suite = await oldSuite();
+  const [stored] = readSuiteHistory(`${FOLDER}/suites`).suiteRuns;
+  assert.deepEqual(
+    stored.runs.map(({ plan, figures }) => [plan, ...figures.map(({ name }) => name)]),
+    [
+      ["safety"],
+      ["calm.yaml", "put.steady.throughput", "put.steady.max", "put.run.errors"],
+      ["promises", "put.steady.throughput", "put.run.errors"],
+    ],
+  );
+  assert.deepEqual(
+    suite.entries.map(({ name, argument, metrics }) => [name, argument, ...metrics]),
+    [
+      ["safety", "safety"],
+      ["calm.yaml", `${FOLDER}/calm.yaml`, "put.steady.max", "put.steady.throughput", "put.run.errors"],
+      ["promises", "safety", "put.run.errors"],
+    ],
+  );
+  const fingerprints = (entries) => entries.slice(1).map(({ fingerprint }) => fingerprint);
+  assert.deepEqual(fingerprints(suite.entries), fingerprints(stored.runs));
+  assert.deepEqual([suite.accepted[0].metric, stored.gate.accepted[0].metric], ["put.steady.max", "put.steady.max"]);
+  assert.deepEqual(suite.keep, { suiteRuns: 5, failuresPerKind: 2, totalBytes: 1e10 });
+});
+
+test("the commands in a history can be pasted", () => {
+  assert.deepEqual(
+    readSuiteHistory(`${FOLDER}/suites`).suiteRuns[0].runs.map(({ command }) => command.replace(/ --seed.*/, "")),
+    [
+      "faultline run safety --target mutant:read-locally",
+      "faultline run calm.yaml --target ts --set clients.rewatchEvery=4s --set phases.steady.via=any --threshold 'put.run.errors < 50%'",
+      "faultline run safety --target ts --rate 20 --duration 8s --threshold 'put.run.errors < 50%'",
+    ],
+  );
+});
+
+test("an interrupted suite run resumes, with the values that it had measured", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  cpSync(join(FOLDER, "suites", SUITE_RUN), join(fake.reports, SUITE_RUN), { recursive: true });
+  const journal = join(fake.reports, SUITE_RUN, "night.jsonl");
+  const lines = readFileSync(journal, "utf8")
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line));
+  // The last run is missing. So are the builds, because `ts` is no longer the build that ran.
+  const before = lines.slice(
+    0,
+    lines.findLastIndex(({ type }) => type === "run"),
+  );
+  const interrupted = [...before.map((line) => ({ ...line, build: undefined })), { type: "left" }];
+  writeFileSync(journal, interrupted.map((line) => JSON.stringify(line)).join("\n"));
+  const { night, runs } = await fake.run(await oldSuite(), () => ({}), { version: "0.9.0" });
+  assert.deepEqual([night, fake.ran], [SUITE_RUN, ["promises on ts 29767"]]);
+  assert.ok(runs[1].figures.some(({ name }) => name === "put.run.errors"));
+});
+
+test("a bisection resumes, although its command now has the standard names", async () => {
+  const plan = await planIn("old.yaml");
+  const [phase] = plan.phases;
+  const [limit] = readLimits(["put.rest.p99.9 +10%"], plan, phase).limits;
+  const resume = (folder: string, question: object) =>
+    resumeRecord(
+      join(FOLDER, folder),
+      questionHashes("a", "b", { question, plan, good: { kind: "ts" }, registry: BUILT_IN }),
+    );
+  assert.deepEqual(Object.keys(resume("bisect-failure", { failure: null, check: "put.rest.max" }).builds), ["a"]);
+  assert.deepEqual(Object.keys(resume("bisect-limit", { limit, phase }).builds), ["a"]);
+  assert.throws(() => resume("bisect-failure", { failure: null, check: "put.rest.errors" }), /with other ends/);
+});
