@@ -35,7 +35,7 @@ import { unbatchedReads } from "./unbatched-reads.ts";
 
 const EXIT_USAGE = 64;
 const NUMBER_LENGTH = 16;
-const NO_FAULTS: DiskFaults = { syncDelayMs: 0, lossy: false };
+const NO_FAULTS: DiskFaults = { syncDelayMs: 0, forgetful: false };
 
 const [name = "", ...flags] = process.argv.slice(2);
 const controlFile = process.env[CONTROL_VARIABLE];

@@ -7,7 +7,7 @@ export interface DiskFaults {
   /** Extra latency of each sync, and of each write to a file opened with `synced`. */
   readonly syncDelayMs: number;
   /** Keeps unsynced writes in process memory, so that a kill drops them. The process still reads its own writes. */
-  readonly lossy: boolean;
+  readonly forgetful: boolean;
 }
 
 /**
@@ -30,7 +30,7 @@ export function faultyDisk(disk: Disk, faults: () => DiskFaults, listener: Fault
   let unsynced = 0;
   const count = (change: number): void => {
     unsynced += change;
-    if (faults().lossy) onUnsynced(unsynced);
+    if (faults().forgetful) onUnsynced(unsynced);
   };
   const delay = async (): Promise<void> => {
     const { syncDelayMs } = faults();
@@ -84,7 +84,7 @@ class FaultyFile implements DiskFile {
 
   async write(bytes: Uint8Array, offset: number): Promise<void> {
     const { isSynced, faults, count } = this.#context;
-    if (!isSynced && faults().lossy && this.#unsyncedBytes + bytes.length <= UNSYNCED_MAX_BYTES) {
+    if (!isSynced && faults().forgetful && this.#unsyncedBytes + bytes.length <= UNSYNCED_MAX_BYTES) {
       this.#unsynced.push({ offset, bytes: bytes.slice() });
       this.#unsyncedBytes += bytes.length;
       count(bytes.length);

@@ -23,7 +23,7 @@ function setUp(
 
 test("unsynced writes are readable by the process, but reach the real disk only at a sync", async (t) => {
   const real = nodeDisk(temporaryDirectory(t));
-  const { disk, lost } = setUp(real, { syncDelayMs: 0, lossy: true });
+  const { disk, lost } = setUp(real, { syncDelayMs: 0, forgetful: true });
   const file = await disk.open("log", { create: true });
   await file.write(bytes("synced"), 0);
   await file.sync();
@@ -47,7 +47,7 @@ test("unsynced writes are readable by the process, but reach the real disk only 
 });
 
 test("a slow disk delays syncs by the configured time, but not plain writes", async (t) => {
-  const { disk, clock, delays } = setUp(nodeDisk(temporaryDirectory(t)), { syncDelayMs: 100, lossy: false });
+  const { disk, clock, delays } = setUp(nodeDisk(temporaryDirectory(t)), { syncDelayMs: 100, forgetful: false });
   const file = await disk.open("log", { create: true });
   await file.write(bytes("x"), 0);
   const synced = file.sync();

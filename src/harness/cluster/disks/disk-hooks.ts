@@ -18,9 +18,10 @@ export function hookFileName(member: string): string {
   return `${member}.json`;
 }
 
+/** The server of any commit may read these, so their names are fixed. */
 interface HookSettings {
   readonly syncDelayMs: number;
-  readonly lossy: boolean;
+  readonly forgetful: boolean;
 }
 
 /** Implements the `MemberDisks` methods that need disk hooks, for both runtimes. */
@@ -45,7 +46,7 @@ export class DiskHooks {
 
   async dropUnsyncedWrites(member: string, enabled: boolean): Promise<void> {
     if (enabled) await this.#files.empty(unsyncedFileName(member));
-    await this.#update(member, { lossy: enabled });
+    await this.#update(member, { forgetful: enabled });
   }
 
   async unsyncedBytes(member: string): Promise<number | null> {
@@ -54,7 +55,7 @@ export class DiskHooks {
   }
 
   #update(member: string, change: Partial<HookSettings>): Promise<void> {
-    const settings = { syncDelayMs: 0, lossy: false, ...this.#settings.get(member), ...change };
+    const settings = { syncDelayMs: 0, forgetful: false, ...this.#settings.get(member), ...change };
     this.#settings.set(member, settings);
     const written = this.#written.then(() => this.#files.replace(hookFileName(member), JSON.stringify(settings)));
     this.#written = written.catch(() => undefined);
