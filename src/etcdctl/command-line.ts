@@ -60,7 +60,7 @@ export function firstArgument(command: Command, words: readonly string[]): numbe
   for (let i = 0; i < words.length && words[i] !== "--"; i++) {
     const word = words[i] as string;
     if (!isFlag(word)) return i;
-    if (!/^(--[^=]+|-.)$/.test(word) || isHelp(word) || negated(command, word) !== undefined) continue;
+    if (!/^(--[^=]+|-.)$/.test(word) || isHelp(word)) continue;
     // An unknown flag may belong to a subcommand. Like cobra, assume that it takes a value.
     if (findOption(command, word)?.required ?? true) i++;
   }
@@ -92,11 +92,8 @@ function readFlag(command: Command, word: string, rest: string[]): readonly [Opt
   const tail = word.slice(name.length);
   const inline = tail.startsWith("=") ? tail.slice(1) : null;
   const option = findOption(command, name);
-  if (option === undefined) {
-    const positive = negated(command, word);
-    if (positive !== undefined) return [positive, false];
+  if (option === undefined)
     throw usage(isLong ? `unknown flag: ${name}` : `unknown shorthand flag: '${name.slice(1)}' in ${word}`);
-  }
   if (option.required) {
     const value = inline ?? (tail || rest.shift());
     if (value === undefined) throw usage(`flag needs an argument: ${isLong ? name : `'${name.slice(1)}' in ${name}`}`);
@@ -125,12 +122,6 @@ export function optionValues<Options>(command: Command, { given }: CommandLine):
     given.get(option) ?? option.defaultValue ?? (option.required ? undefined : false),
   ]);
   return Object.fromEntries(entries) as Options;
-}
-
-/** The boolean flag that `--no-NAME` turns off. Release 2d1094b documented `--no-interactive`. */
-function negated(command: Command, word: string): Option | undefined {
-  const option = word.startsWith("--no-") ? findOption(command, word.replace("no-", "")) : undefined;
-  return option?.required ? undefined : option;
 }
 
 function isFlag(word: string): boolean {

@@ -37,7 +37,7 @@ async function loadCommands(): Promise<ReadonlyMap<string, Command>> {
 function optionUses(): readonly OptionUse[] {
   const uses = new Map<string, OptionUse>();
   for (const [name, command] of COMMANDS)
-    for (const option of command.options.filter(({ hidden }) => !hidden)) {
+    for (const option of command.options) {
       const cells = optionCells(command, option);
       const group = SHARED_GROUPS.find((title) => option.helpGroupHeading === `${title}:`) ?? OTHER_GROUP;
       getOrAdd(uses, cells.join(), () => ({ group, cells, commands: [] })).commands.push(name);
@@ -74,7 +74,7 @@ export function commandSections(): string {
     const shared = new Set(
       USES.filter(isShared).flatMap((use) => (use.commands.includes(name) ? [`${use.cells}`] : [])),
     );
-    const options = command.options.filter(({ hidden }) => !hidden).map((option) => optionCells(command, option));
+    const options = command.options.map((option) => optionCells(command, option));
     const rows = [
       ...command.registeredArguments.map((argument) => argumentCells(command, argument)),
       ...options.filter((cells) => !shared.has(`${cells}`)),

@@ -7,7 +7,6 @@ export interface Schema {
   readonly title?: string;
   readonly description?: string;
   readonly default?: unknown;
-  readonly deprecated?: boolean;
   readonly maximum?: number;
   readonly enum?: readonly unknown[];
   readonly anyOf?: readonly Schema[];
@@ -31,28 +30,26 @@ const SHOWN_VALUES_MAX = 20;
 /** A default that a description ends with, and that is short enough for a column. */
 const DESCRIBED_DEFAULT = / Default: (.{1,25})\.$/;
 
-/** The schema, its alternatives and its items, without aliases. */
+/** The schema, its alternatives and its items. */
 function formsOf(schema: Schema | undefined): readonly Schema[] {
-  if (schema === undefined || schema.deprecated === true) return [];
+  if (schema === undefined) return [];
   return [schema, ...(schema.anyOf ?? []).flatMap(formsOf), ...formsOf(schema.items)];
 }
 
 /** The keys of a map, or of the maps in a list. Throws if one has no description. */
 export function keysOf(parent: Schema): readonly Key[] {
   const { properties = {}, required = [] } = formsOf(parent).find((form) => form.properties !== undefined) ?? {};
-  return Object.entries(properties)
-    .filter(([, schema]) => schema.deprecated !== true)
-    .map(([name, schema]) => {
-      const description = formsOf(schema).find((form) => form.description !== undefined)?.description;
-      if (description === undefined) throw new Error(`the key ${name} has no description`);
-      const fallback = DESCRIBED_DEFAULT.exec(description)?.[1]?.replace(/^(true|false|\d\w*)$/, "`$1`");
-      return {
-        name,
-        schema,
-        fallback: required.includes(name) ? "required" : (fallback ?? defaultOf(schema)),
-        meaning: description.replace(DESCRIBED_DEFAULT, "").replace(/(?= Default: )|$/, valuesOf(schema, description)),
-      };
-    });
+  return Object.entries(properties).map(([name, schema]) => {
+    const description = formsOf(schema).find((form) => form.description !== undefined)?.description;
+    if (description === undefined) throw new Error(`the key ${name} has no description`);
+    const fallback = DESCRIBED_DEFAULT.exec(description)?.[1]?.replace(/^(true|false|\d\w*)$/, "`$1`");
+    return {
+      name,
+      schema,
+      fallback: required.includes(name) ? "required" : (fallback ?? defaultOf(schema)),
+      meaning: description.replace(DESCRIBED_DEFAULT, "").replace(/(?= Default: )|$/, valuesOf(schema, description)),
+    };
+  });
 }
 
 /** The schema under a path of keys. Throws if there is none. */

@@ -28,9 +28,9 @@ export function explainUnknownOptions(command: Command): void {
 }
 
 function optionsWith(value: string, { options }: Command): readonly string[] {
-  return options.flatMap(({ long = "", argChoices = [], hidden }) => {
+  return options.flatMap(({ long = "", argChoices = [] }) => {
     const takesIt = TARGET_FLAGS.includes(long) ? looksLikeTarget(value) : argChoices.includes(value);
-    return takesIt && !hidden ? `${long} ${value}` : [];
+    return takesIt ? `${long} ${value}` : [];
   });
 }
 

@@ -52,9 +52,8 @@ export async function saveComparison(
 }
 
 export function comparisonDocument(comparison: Comparison, bisect?: string): ResultDocument {
-  const { run, outcome, command, judged, thresholds, pairs, startedAt, interrupted, diagnosis } = comparison;
+  const { run, outcome, command, judged, thresholds, pairs, startedAt, interrupted, diagnosis, others } = comparison;
   const names = namesOf(comparison);
-  const { others } = comparison;
   const mainOthers = others.filter(({ figure }) => /\.(p50|p99|max|errors)$/.test(figure));
   const measured = judged.filter((one) => one.pairs > 0);
   const head = comparisonHead(comparison, bisect);

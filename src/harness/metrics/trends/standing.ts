@@ -188,7 +188,7 @@ export function abandonedRegressionsOf(
 function pointsOf(entries: readonly SeriesEntry[], metric: string): readonly MetricPoint[] {
   const points: MetricPoint[] = [];
   for (const { suiteRun, run, version } of entries) {
-    const measured = findMetric(run.figures, metric);
+    const measured = run.figures.find(({ name }) => name === metric);
     if (measured !== undefined) points.push({ suiteRun, run, measured, version });
   }
   return points;
@@ -423,10 +423,6 @@ export function evaluateAgainstBaseline(
   const limit = baseline * factor;
   const status = meetsThreshold({ comparison, limit }, flooredValue(measured)) ? "PASS" : "FAIL";
   return { baseline, limit, misses: earlier.length - met.length, status };
-}
-
-export function findMetric(metrics: readonly SuiteMetric[], wanted: string): SuiteMetric | undefined {
-  return metrics.find(({ name }) => name === wanted);
 }
 
 function flooredValue(metric: SuiteMetric): number {

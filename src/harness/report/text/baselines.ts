@@ -2,7 +2,7 @@
 
 import { groupBy } from "../../../base/group-by.ts";
 import { DETECTION_RUNS } from "../../metrics/trends/baseline.ts";
-import { findMetric, type SeriesStanding, seriesSubject, standingsOf } from "../../metrics/trends/standing.ts";
+import { type SeriesStanding, seriesSubject, standingsOf } from "../../metrics/trends/standing.ts";
 import { floorOf } from "../../metrics/trends/trends.ts";
 import { formatChange, formatCount, formatMetric } from "../../model/format.ts";
 import type { SuiteMetric, SuiteRun } from "../../model/suite-run.ts";
@@ -76,7 +76,7 @@ export function coarseSeriesText(
 
 function rowOf(standing: SeriesStanding, name: string): BaselineRow {
   const { run, series, regression, detectable } = standing;
-  const measured = findMetric(run.noisyFigures ?? run.figures, series.metric);
+  const measured = (run.noisyFigures ?? run.figures).find(({ name }) => name === series.metric);
   const isNoisy = run.noisyFigures !== undefined;
   return {
     name,

@@ -7,7 +7,6 @@ import { type RatioRegression, ratioRegressionsOf } from "../../metrics/trends/p
 import {
   abandonedRegressionsOf,
   evaluateAgainstBaseline,
-  findMetric,
   type MetricSeries,
   type Regression,
   type SeriesRun,
@@ -109,7 +108,7 @@ export function missedAgainstBaseline(
   );
   const standings = standingsOf({ ...current, runs }, history, gate.accepted);
   return thresholds.flatMap((threshold) => {
-    const measured = findMetric(figures, threshold.metric);
+    const measured = figures.find(({ name }) => name === threshold.metric);
     const baseline = standings.find(({ series }) => series.metric === threshold.metric)?.baseline ?? [];
     const isMissed =
       measured !== undefined && evaluateAgainstBaseline(threshold, measured, baseline)?.status === "FAIL";
@@ -279,7 +278,7 @@ function thresholdEvidence(
 ): Evidence {
   const { text, metric } = threshold;
   const subject = `${runSubject(run)}: ${text}`;
-  const measured = findMetric(run.figures, metric);
+  const measured = run.figures.find(({ name }) => name === metric);
   const repeat = `repeat: ${run.command}`;
   if (measured === undefined)
     return {
