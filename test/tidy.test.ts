@@ -780,17 +780,6 @@ test("only classifyError and its neighbours match etcd's error texts", () => {
   assert.deepEqual(wrong, []);
 });
 
-/** A spread of a value, beside a text that is built from that value's own. */
-const SPREAD_WITH_TEXT = /\.\.\.(\w+),[^;]*?\b(summary|headline|details): [^\n]*\b\1\.\2\b/;
-
-test("a result's texts are changed in both wordings", () => {
-  assert.match("({ ...doubt, details: [first, ...doubt.details] })", SPREAD_WITH_TEXT);
-  const wrong = files
-    .filter(({ path, text }) => /^src\/(harness|commands|library)\//.test(path) && SPREAD_WITH_TEXT.test(text))
-    .map(({ path }) => `${path}: use amended, withPrefix or withDetails, or \`shown\` keeps the earlier text`);
-  assert.deepEqual(wrong, []);
-});
-
 const SENTENCE = /\b(?:summary|headline|sentence|description|detail|subject|(?:finding|outage|onset)\.text)/.source;
 const SEARCHES = [
   // A literal or a constant knows a wording. Looking for one text in another, to avoid saying it twice, does not.

@@ -4,7 +4,6 @@ import { benchmarkDisk, type DiskResult } from "../../harness/bench/disk/benchma
 import { samplesNeeded } from "../../harness/metrics/percentiles.ts";
 import { formatBytes, formatCount, formatDuration } from "../../harness/model/format.ts";
 import { headlineOf } from "../../harness/model/outcome.ts";
-import { asShown } from "../../harness/model/wording.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { argument, option, type Values } from "../shared/option.ts";
@@ -65,7 +64,7 @@ function answerOf({ outcome, directory }: DiskResult): Pick<ResultDocument, "hea
   const disk = `disk of "${directory}"`;
   if (reason?.kind === "threshold")
     return {
-      headline: `The ${disk} is too slow for etcd: ${asShown(reason).summary}`,
+      headline: `The ${disk} is too slow for etcd: ${reason.summary}`,
       next: [{ text: "Put etcd's data on a faster disk, or on one that no other program writes to." }],
     };
   if (reason?.cause === "too-few-samples")
@@ -74,5 +73,5 @@ function answerOf({ outcome, directory }: DiskResult): Pick<ResultDocument, "hea
       next: [{ text: `Raise \`--budget\` until each test has ${formatCount(samplesNeeded("p99"))} operations.` }],
     };
   const proviso = outcome.notes.some(({ kind }) => kind === "warning") ? ", but see the warning" : "";
-  return { headline: headlineOf(outcome, `The ${disk} is fast enough for etcd${proviso}`, "shown") };
+  return { headline: headlineOf(outcome, `The ${disk} is fast enough for etcd${proviso}`) };
 }

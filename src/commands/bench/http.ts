@@ -109,7 +109,7 @@ export function httpResult(
   const { outcome, measurements } = result;
   const rates = outcome.notes.map(({ summary }) => summary).join("; ");
   const over = request.clientTls ? ` over ${tlsLabel(request.clientTls)}` : "";
-  const headline = headlineOf(outcome, `Reads${over} through the JSON gateway of ${rates}`, "shown");
+  const headline = headlineOf(outcome, `Reads${over} through the JSON gateway of ${rates}`);
   const legend = measurements.some(({ generatorWasLimit }) => generatorWasLimit)
     ? "≥: limited by the load generator"
     : null;

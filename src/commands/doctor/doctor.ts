@@ -2,7 +2,6 @@
 
 import { faultlineVersion } from "../../harness/host/package.ts";
 import { EXIT } from "../../harness/model/exit.ts";
-import { asShown, inWording } from "../../harness/model/wording.ts";
 import { type Command, defineCommand } from "../shared/command.ts";
 import { jsonOption, outOption } from "../shared/options.ts";
 import { paint } from "../shared/table.ts";
@@ -31,7 +30,7 @@ export const DOCTOR: Command = defineCommand({
     const diagnosis = await diagnose(out);
     return {
       text: diagnosisText(diagnosis),
-      json: { ...diagnosis, findings: diagnosis.findings.map((finding) => inWording(finding, "stored")) },
+      json: diagnosis,
       exitCode: diagnosis.ready ? EXIT.pass : EXIT.environment,
     };
   },
@@ -53,7 +52,7 @@ function diagnosisText({ faultlineVersion, platform, ready, findings }: DoctorRe
   const stateWidth = Math.max(...findings.map(({ state }) => state.length));
   const nameWidth = Math.max(...findings.map(({ name }) => name.length));
   const indent = " ".repeat(stateWidth + nameWidth + 4);
-  const rows = findings.map(asShown).flatMap(({ name, state, needed, found, enables, remedy }) => {
+  const rows = findings.flatMap(({ name, state, needed, found, enables, remedy }) => {
     const colour = COLOURS[state === "missing" && needed ? "needed" : state];
     const row = `${paint(state.padEnd(stateWidth), colour)}  ${name.padEnd(nameWidth)}  ${found}`;
     return remedy === null ? [row] : [row, `${indent}needed for: ${enables}`, `${indent}fix: ${remedy}`];

@@ -1,4 +1,4 @@
-/** The result of one check of `faultline doctor`. `--json` prints it without `shown`, so the field names are fixed. */
+/** The result of one check of `faultline doctor`. `--json` prints it as it is. */
 export interface Prerequisite {
   readonly name: string;
   /** "poor" means that the requirement is present, but measurements or features suffer. */
@@ -11,8 +11,6 @@ export interface Prerequisite {
   readonly enables: string;
   /** Advice on fixing the problem; null if `state` is "ok". */
   readonly remedy: string | null;
-  /** What people are shown instead of the released sentences; see harness/model/wording.ts. */
-  readonly shown?: { readonly enables?: string; readonly remedy?: string };
   /** Machine-readable details (bytes, nanoseconds, versions); null where unknown. */
   readonly figures: Readonly<Record<string, string | number | null>>;
 }

@@ -20,7 +20,6 @@ interface Tool {
   readonly versionPattern: RegExp;
   readonly enables: string;
   readonly remedy: string;
-  readonly shown?: Prerequisite["shown"];
 }
 
 const DOCKER_CLIENT: Tool = {
@@ -38,10 +37,7 @@ const ETCD: Tool = {
   versionArguments: ["--version"],
   versionPattern: /^etcd Version: (\S+)/m,
   enables: "running plans against Go etcd (--target etcd)",
-  remedy: `install etcd (Debian: etcd-server, Homebrew: etcd), or install Go and use --target etcd@${NEWEST_ETCD}`,
-  shown: {
-    remedy: `install etcd (Debian: etcd-server, Homebrew: etcd), or get a release with --target etcd@${NEWEST_ETCD}`,
-  },
+  remedy: `install etcd (Debian: etcd-server, Homebrew: etcd), or get a release with --target etcd@${NEWEST_ETCD}`,
 };
 
 const TOOLS: readonly Tool[] = [
@@ -58,8 +54,7 @@ const TOOLS: readonly Tool[] = [
     programs: ["go"],
     versionArguments: ["version"],
     versionPattern: /^go version go(\S+)/m,
-    enables: `building any release of Go etcd (--target etcd@${NEWEST_ETCD})`,
-    shown: { enables: "building Go etcd from a checkout or with +failpoints, +instrumented or +race, and kine" },
+    enables: "building Go etcd from a checkout or with +failpoints, +instrumented or +race, and kine",
     remedy: "install Go (go.dev, Homebrew: go)",
   },
   {
@@ -97,8 +92,7 @@ export async function checkTools(environment: NodeJS.ProcessEnv): Promise<readon
 }
 
 async function checkTool(tool: Tool, environment: NodeJS.ProcessEnv): Promise<Prerequisite> {
-  const { name, enables, remedy, shown } = tool;
-  const advice = { remedy, ...(shown && { shown }) };
+  const { name, enables, remedy } = tool;
   const path = programPath(tool, environment);
   const about = { name, needed: false, enables };
   if (path === null)
@@ -106,12 +100,12 @@ async function checkTool(tool: Tool, environment: NodeJS.ProcessEnv): Promise<Pr
       ...about,
       state: "missing",
       found: `no ${tool.programs[0]} on the PATH`,
-      ...advice,
+      remedy,
       figures: { path, version: null },
     };
   const { version, problem } = await readVersion(tool, path, environment);
   if (version === null)
-    return { ...about, state: "poor", found: `${path} ${problem}`, ...advice, figures: { path, version } };
+    return { ...about, state: "poor", found: `${path} ${problem}`, remedy, figures: { path, version } };
   return { ...about, state: "ok", found: `${version} (${path})`, remedy: null, figures: { path, version } };
 }
 

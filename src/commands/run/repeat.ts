@@ -5,7 +5,6 @@ import type { MetricSummary } from "../../harness/bench/vary/metrics.ts";
 import { EXIT } from "../../harness/model/exit.ts";
 import { formatCount, formatDuration, plural } from "../../harness/model/format.ts";
 import { headlineOf, isFailure } from "../../harness/model/outcome.ts";
-import { asShown } from "../../harness/model/wording.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { type Limit, seriesCaveats } from "../../harness/report/text/limit.ts";
 import type { RepeatedRun, RepeatResult } from "../../harness/run/series/repeat.ts";
@@ -47,9 +46,9 @@ function answerText(times: number, { outcome, runs }: RepeatResult): string {
   const [first] = outcome.reasons;
   const alike = runs.filter(({ verdict }) => verdict?.outcome.status === outcome.status).length;
   if (first === undefined || alike === 0 || !(isFailure(first.kind) || first.kind === "inconclusive"))
-    return headlineOf(outcome, `All ${formatCount(times)} runs passed`, "shown");
+    return headlineOf(outcome, `All ${formatCount(times)} runs passed`);
   const end = outcome.status === "FAIL" ? "failed" : "could not be decided";
-  return `${formatCount(alike)} of ${plural(runs.length, "run")} ${end}; ${asShown(first).summary}`;
+  return `${formatCount(alike)} of ${plural(runs.length, "run")} ${end}; ${first.summary}`;
 }
 
 /** One line for the run, and below a failed run its violations and the command that repeats it. */
@@ -57,11 +56,11 @@ export function runLines(one: RepeatedRun, number: number, times: number): strin
   const { seed, verdict, error, tookMs, report, leases, command } = one;
   const title = `run ${number} of ${times}  seed ${seed}  ${formatDuration(tookMs * 1e6)}`;
   if (verdict === null) return [`${title}  ${paint(`NO VERDICT (${one.exitCode})`, "yellow")}  ${error ?? ""}`];
-  const line = `${title}  ${statusLine(verdict.outcome, asShown(verdict).headline)}`;
+  const line = `${title}  ${statusLine(verdict.outcome, verdict.headline)}`;
   if (verdict.outcome.status !== "FAIL") return [line];
   const broken = verdict.checks.filter((check) => check.verdict === "invalid");
   const shown = [
-    ...broken.map((check) => `${check.check.padEnd(8)} ${asShown(check).summary}`),
+    ...broken.map((check) => `${check.check.padEnd(8)} ${check.summary}`),
     ...(leases === null ? [] : leaseLines(leases)),
     `report   ${report}`,
     `repeat   ${command}`,

@@ -2,7 +2,6 @@
 
 import { plural } from "../../harness/model/format.ts";
 import type { Evidence, Outcome } from "../../harness/model/outcome.ts";
-import { asShown } from "../../harness/model/wording.ts";
 import {
   allEvidence,
   caveatSection,
@@ -136,7 +135,7 @@ export function evidenceLines(evidence: readonly Evidence[], width: number = Num
     const padded = label.padEnd(labelWidth);
     return [
       ...hanging(`  ${label === "NOTE" ? padded : paint(padded, COLOURS[label])}  `, evidenceText(one), width),
-      ...detailLines(ownDetails(asShown(one), evidence[i + 1]), width),
+      ...detailLines(ownDetails(one, evidence[i + 1]), width),
     ];
   });
 }

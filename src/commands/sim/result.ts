@@ -37,7 +37,7 @@ export function seedsResult(simulated: SimulatedSeeds, shards?: Shards): ResultD
   return {
     name: "sim",
     outcome,
-    headline: isBySeeds ? tally + doubts : headlineOf(outcome, tally, "shown"),
+    headline: isBySeeds ? tally + doubts : headlineOf(outcome, tally),
     proof: [...findings.slice(0, SEEDS_SHOWN_MAX), ...workTexts(simulated, seeds)],
     ...(isBySeeds && { next: [first === undefined ? AFTER_DOUBT : shrinkStep(first.repeat)] }),
     evidence: listedEvidence({ outcome }).filter(({ subject }) => subject !== SEEDS),

@@ -10,7 +10,6 @@ import { deniedChecks, loggedFailures, type RunEvent, whyUnverified } from "../m
 import { formatCount, plural } from "../model/format.ts";
 import type { WindowSummary } from "../model/samples.ts";
 import type { Checked, CheckResult, Verdict, VerdictKind } from "../model/verdict.ts";
-import { amended, inWording, worded } from "../model/wording.ts";
 import { Analysis, type AnalysisOptions, compareWithModel } from "./analysis.ts";
 import { type Budget, DEFAULT_STEPS } from "./budget.ts";
 import { CHECK_KINDS, STORE_CHECKS } from "./catalogue.ts";
@@ -147,11 +146,10 @@ function ofBothHistories(merged: CheckResult, before: CheckResult, after: CheckR
   const isLacking = before.cause === "missing-data" || before.cause === "nothing-to-check";
   const unchecked = [...new Set([...(before.unchecked ?? []), ...(after.unchecked ?? [])])];
   const undecided = (before.undecided ?? 0) + (after.undecided ?? 0);
+  const start = isLacking ? "" : `Before the restore: ${before.summary} `;
   return {
-    ...amended(merged, (_, wording) => {
-      const start = isLacking ? "" : `Before the restore: ${inWording(before, wording).summary} `;
-      return { summary: `${start}After the restore: ${inWording(after, wording).summary}` };
-    }),
+    ...merged,
+    summary: `${start}After the restore: ${after.summary}`,
     judged: (before.judged ?? 0) + (after.judged ?? 0),
     ...(undecided > 0 && { undecided }),
     ...(unchecked.length > 0 && { unchecked }),
@@ -306,18 +304,12 @@ function doubtOf(event: RunEvent, events: readonly RunEvent[], liveness: Livenes
     ];
   if (event.kind !== "fault-unproven") return [];
   const { fault } = event;
-  const text = `fault ${fault} could not be verified`;
   const stalls = liveness && stallsOf(liveness);
   const symptom = whyUnverified(event);
   if (!stalls?.explainsUnverified(event, events))
-    return [{ cause: "fault-unverified", fault, text, details: [symptom] }];
-  const texts = worded((wording) => {
-    const { fact } = inWording(stalls.excuse, wording);
-    return {
-      text: wording === "shown" ? `${symptom}. ${fact}, so the fault could not be verified` : `${text}. ${fact}`,
-    };
-  });
-  return [{ cause: "host-stall", fault, ...texts }];
+    return [{ cause: "fault-unverified", fault, text: `fault ${fault} could not be verified`, details: [symptom] }];
+  const text = `${symptom}. ${stalls.excuse.fact}, so the fault could not be verified`;
+  return [{ cause: "host-stall", fault, text }];
 }
 
 /** `lags` has each serializable read's distance from the newest acknowledged revision. */

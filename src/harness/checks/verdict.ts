@@ -16,10 +16,8 @@ import {
   withEvidence,
 } from "../model/outcome.ts";
 import type { CheckName } from "../model/plan.ts";
-import { doubtPrefix } from "../model/released.ts";
 import { deviationNote, type HasTraits, traitsField, traitsOf } from "../model/store-traits.ts";
 import type { CheckResult, StalenessSummary, UnresponsivePhase, Verdict, VerdictKind } from "../model/verdict.ts";
-import { amended, inWording, type Wording, worded } from "../model/wording.ts";
 import { doubtBesideFindings } from "../policy/accepted-doubts.ts";
 import { harmOfAnomaly } from "../policy/anomaly-classes.ts";
 import { withFailures } from "../policy/identify.ts";
@@ -67,7 +65,7 @@ export function combine(input: VerdictInput): Verdict {
   const checks = [
     ...input.checks.map((result) => (hasStoreFailed(input) ? excused(result) : result)),
     ...missing.map((name) => inconclusive(name, "no-result", "The check was planned but did not run.")),
-  ].flatMap((result) => unlessDenied(withUndecidedShown(result), input));
+  ].flatMap((result) => unlessDenied(withUndecidedCount(result), input));
   const kinds = checks.map((result) => result.verdict);
   const verdict = worstOf(input.doubts.length > 0 ? [...kinds, "unknown"] : kinds);
   const interrupted = input.interruptedBy !== null;
@@ -102,12 +100,10 @@ export function combine(input: VerdictInput): Verdict {
 }
 
 /** Healthy runs have undecided responses too, so they pass. But the summary must not claim more than was shown. */
-function withUndecidedShown(result: CheckResult): CheckResult {
+function withUndecidedCount(result: CheckResult): CheckResult {
   const { verdict, undecided } = result;
   if (verdict !== "valid" || undecided === undefined) return result;
-  return amended(result, ({ summary }, wording) => ({
-    summary: wording === "shown" ? `${summary} ${plural(undecided, "response")} could not be decided.` : summary,
-  }));
+  return { ...result, summary: `${result.summary} ${plural(undecided, "response")} could not be decided.` };
 }
 
 /** The most harmful check first. Among equals, one that only follows from another's finding comes last. */
@@ -154,7 +150,8 @@ function hasStoreFailed({ checks, crashed, liveness = [] }: VerdictInput): boole
 function excused(result: CheckResult): CheckResult {
   if (result.subject === undefined || result.verdict !== "invalid") return result;
   return {
-    ...amended(result, ({ summary }) => ({ summary: `The store failed, which may explain this. ${summary}` })),
+    ...result,
+    summary: `The store failed, which may explain this. ${result.summary}`,
     verdict: "unknown",
     cause: "store-failed",
   };
@@ -186,14 +183,14 @@ function inconclusive(check: CheckName, cause: DoubtCause, summary: string): Che
 /** Adds evidence to a verdict, and recomputes its outcome, headline and exit code. */
 export function amendVerdict(verdict: Verdict, more: readonly Evidence[]): Verdict {
   const outcome = withFailures(withEvidence(verdict.outcome, more), verdict);
-  return { ...inWording(verdict, "stored"), ...decided(outcome, verdict.checks, verdict.divergence) };
+  return { ...verdict, ...decided(outcome, verdict.checks, verdict.divergence) };
 }
 
 function decided(
   outcome: Outcome,
   checks: readonly CheckResult[],
   divergence: Divergence | undefined,
-): Pick<Verdict, "outcome" | "headline" | "shown" | "exitCode"> {
+): Pick<Verdict, "outcome" | "headline" | "exitCode"> {
   const naming = (words: string, wanted: VerdictKind, among = checks): string => {
     const names = among.filter(({ verdict }) => verdict === wanted).map(({ check }) => check);
     return names.length === 0 ? "" : `${words}: ${names.join(", ")}`;
@@ -208,30 +205,21 @@ function decided(
   const isStoreAtFault =
     ofStore.some(({ verdict }) => verdict === "invalid") ||
     reasons.some(({ kind }) => kind === "crash" || kind === "liveness");
-  const failures = (wording: Wording): readonly string[] => {
-    const violations = [
-      naming("Consistency violation", "invalid", ofStore),
-      naming("The application failed", "invalid", ofApps),
-    ];
-    const other = headlineOf({ ...outcome, reasons: others }, "", wording);
-    // Scripts may rely on the start of the stored sentence.
-    return wording === "shown" && reasons[0] === others[0] ? [other, ...violations] : [...violations, other];
-  };
-  const sentences = (wording: Wording): readonly string[] => [
-    wording === "shown" && divergence !== undefined ? divergenceTitle(divergence) : "",
+  const violations = [
+    naming("Consistency violation", "invalid", ofStore),
+    naming("The application failed", "invalid", ofApps),
+  ];
+  const other = headlineOf({ ...outcome, reasons: others }, "");
+  const sentences = [
+    divergence === undefined ? "" : divergenceTitle(divergence),
     ofApps.length > 0 && isStoreAtFault ? "The store failed" : "",
-    ...failures(wording),
+    ...(reasons[0] === others[0] ? [other, ...violations] : [...violations, other]),
     status === "INCONCLUSIVE" ? naming("Inconclusive checks", "unknown") : "",
     status === "PASS"
       ? naming("All checks passed", "valid") || "The cluster served afterwards; no requests were checked"
       : "",
   ];
-  const texts = worded((wording) => ({
-    headline: sentences(wording)
-      .filter((text) => text !== "")
-      .join(". "),
-  }));
-  return { outcome, ...texts, exitCode };
+  return { outcome, headline: sentences.filter((text) => text !== "").join(". "), exitCode };
 }
 
 function checkEvidence(result: CheckResult, harm: Harm | null): readonly Evidence[] {
@@ -251,11 +239,9 @@ function checkEvidence(result: CheckResult, harm: Harm | null): readonly Evidenc
 }
 
 function verdictEvidence(result: CheckResult): Evidence {
-  const { check, subject, verdict, cause = "unrecorded" } = result;
-  const summaryAfter = (start: string) =>
-    worded((wording) => ({ summary: start + inWording(result, wording).summary }));
+  const { check, subject, verdict, summary, cause = "unrecorded" } = result;
   const topic = about("check", check);
-  if (verdict === "valid") return { ...topic, kind: "pass", ...summaryAfter("") };
+  if (verdict === "valid") return { ...topic, kind: "pass", summary };
   if (verdict === "invalid") {
     const failure = subject === undefined ? "Consistency violation" : "The application failed";
     const declarable = result.findings.flatMap(({ class: finding = check, deviation }) =>
@@ -264,12 +250,11 @@ function verdictEvidence(result: CheckResult): Evidence {
     return {
       ...topic,
       kind: "violation",
-      ...summaryAfter(`${failure} (${check}): `),
+      summary: `${failure} (${check}): ${summary}`,
       ...(declarable.length > 0 && { declarable }),
     };
   }
-  const texts = worded((wording) => ({ summary: doubtPrefix(wording, check) + inWording(result, wording).summary }));
-  const doubt = { ...topic, ...texts };
+  const doubt = { ...topic, summary: `${check}: ${summary}` };
   return cause === "store-failed"
     ? waive("failed-store", { ...doubt, kind: "violation" })
     : { ...doubt, kind: "inconclusive", cause };
@@ -288,11 +273,11 @@ function runEvidence({ crashed, crashReasons: [reason] = [], doubts, interrupted
     ...(crashed.length > 0 ? [{ ...ABOUT_RUN, kind: "crash", summary: crash } as const] : []),
     ...interruptEvidence(ABOUT_RUN, interruptedBy),
     ...doubts.map(
-      ({ cause, fault, details, ...doubt }): Evidence => ({
+      ({ cause, fault, details, text }): Evidence => ({
         ...ABOUT_RUN,
         kind: "inconclusive",
         cause,
-        ...worded((wording) => ({ summary: doubtPrefix(wording) + inWording(doubt, wording).text })),
+        summary: text,
         ...(details && { details }),
         ...(fault !== undefined && { fault }),
       }),

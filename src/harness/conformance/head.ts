@@ -21,7 +21,7 @@ export function conformanceHead(
   if (outcome.reasons[0] !== undefined && isDifference(outcome.reasons[0])) return headOfDifferences(result);
   const failing = targets.filter((target) => failedRows(target).length > 0);
   if (failing.length === 0 || outcome.reasons[0]?.source?.type !== "row")
-    return { headline: headlineOf(outcome, "", "shown"), ...stepsAfterDoubt(result) };
+    return { headline: headlineOf(outcome, ""), ...stepsAfterDoubt(result) };
   const rows = rowsByHarm(failing.flatMap((one) => failedRows(one).map((row) => ({ ...row, target: one.target }))));
   const lines = rows.slice(0, ROWS_MAX).map((row) => {
     const what = `"${row.title}" (${row.id}) is ${statusText(stateOf(row))} on ${row.target}: ${detailOf(row)}`;
@@ -55,7 +55,7 @@ function targetWarnings({ notes }: Outcome): readonly Evidence[] {
 function headOfCrash(outcome: Outcome, crash: Evidence): ReturnType<typeof conformanceHead> {
   const others = outcome.reasons.filter((evidence) => evidence !== crash);
   return {
-    headline: headlineOf({ ...outcome, reasons: [crash, ...others] }, "", "shown"),
+    headline: headlineOf({ ...outcome, reasons: [crash, ...others] }, ""),
     proof: [{ text: lastDetails(crash.details ?? []).join("\n"), style: "code" }],
     next: [{ text: "Read the end of the crashed member's log. The report has the requests that led to the crash." }],
     evidence: [...others.filter((evidence) => !isDifference(evidence)), ...targetWarnings(outcome)],

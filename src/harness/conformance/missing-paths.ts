@@ -2,7 +2,6 @@
 import { groupBy } from "../../base/group-by.ts";
 import { byHarm } from "../model/harm.ts";
 import { type Evidence, failuresIn, harmOf, isFailure } from "../model/outcome.ts";
-import { amended } from "../model/wording.ts";
 
 /**
  * One target's evidence, with a single piece for each missing path, which carries all failures that the path caused.
@@ -13,9 +12,11 @@ export function withMissingPathsMerged(evidence: readonly Evidence[]): readonly 
     const [worst, ...others] = byHarm(alike, harmOf) as [Evidence, ...Evidence[]];
     if (others.length === 0) return worst;
     const subjects = [...new Set(alike.map(({ subject }) => subject))].join(", ");
-    return amended({ ...worst, failures: failuresIn(alike) }, ({ summary, details = [] }) => ({
+    return {
+      ...worst,
+      failures: failuresIn(alike),
       summary: `The gateway does not serve ${worst.missingInGateway}`,
-      details: [`fails: ${subjects}`, summary, ...details],
-    }));
+      details: [`fails: ${subjects}`, worst.summary, ...(worst.details ?? [])],
+    };
   });
 }

@@ -4,7 +4,7 @@ import * as fs from "node:fs";
 import { cpus } from "node:os";
 import { join } from "node:path";
 import { makeDirectories } from "../../env/node/directories.ts";
-import { environmentFields } from "../model/released.ts";
+import { qualifiersField } from "../model/qualifiers.ts";
 import type { MachineEnvironment } from "../model/samples.ts";
 import { usableCores } from "./cpu-limits.ts";
 
@@ -15,7 +15,7 @@ const SYNC_BUDGET_MS = 1000;
 const SYNC_SAMPLES_MIN = 100;
 
 /** The storage under a member's data directory. */
-export type StorageEnvironment = Pick<MachineEnvironment, "filesystem" | "fsyncP99Ns" | "warnings" | "qualifiers">;
+export type StorageEnvironment = Pick<MachineEnvironment, "filesystem" | "fsyncP99Ns" | "qualifiers">;
 
 /**
  * Describes the host, and measures sync latency in `dataDir`, which it creates. Blocks for up to a second, so call it
@@ -53,7 +53,7 @@ export function isInMemory(filesystem: string): boolean {
 
 export function storageEnvironment(filesystem: string, fsyncP99Ns: number | null): StorageEnvironment {
   const qualifiers = isInMemory(filesystem) ? [{ kind: "in-memory", filesystem } as const] : [];
-  return { filesystem, fsyncP99Ns, ...environmentFields(qualifiers) };
+  return { filesystem, fsyncP99Ns, ...qualifiersField(qualifiers) };
 }
 
 /**

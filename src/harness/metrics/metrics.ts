@@ -3,8 +3,8 @@
 import { assert } from "../../base/assert.ts";
 import { joinMetricName, type Metric } from "../model/metric.ts";
 import type { Plan } from "../model/plan.ts";
+import { metricFields } from "../model/qualifier-texts.ts";
 import type { ValueQualifier } from "../model/qualifiers.ts";
-import { metricFields } from "../model/released.ts";
 import type { Samples } from "../model/samples.ts";
 import type { Measure } from "./measure.ts";
 import { measureOf, measuresOf } from "./measures.ts";

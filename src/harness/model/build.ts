@@ -81,7 +81,7 @@ export function fullBuildText(build: BuildIdentity): string {
   return [buildText(build), build.origin && ORIGIN_TEXTS[build.origin], build.compiler].filter(Boolean).join(", ");
 }
 
-/** Adds the origin to the label of a build that lacks it. JSON has such labels, so they stay as they were in 0.7.0. */
+/** Adds the origin to the label of a build that lacks it. */
 export function labelWithOrigin(label: string, build: BuildIdentity | undefined): string {
   const origin = build?.origin;
   return origin === "source" || origin === "path" ? `${label}, ${ORIGIN_TEXTS[origin]}` : label;

@@ -69,8 +69,6 @@ export interface RateStep {
   readonly checks: Status;
   /** Why `checks` is not PASS. */
   readonly checksReason: string | null;
-  /** The text to display in place of the stored one; see model/wording.ts. */
-  readonly shown?: { readonly checksReason?: string | null };
   /** The run folder, relative to the benchmark's. Null if it was not kept. */
   readonly run: string | null;
 }
@@ -124,8 +122,6 @@ export interface CapacityResult {
   readonly command: string;
   readonly outcome: Outcome;
   readonly headline: string;
-  /** The headline to display in place of the stored one; see model/wording.ts. */
-  readonly shown?: { readonly headline?: string };
   readonly plan: string;
   /** The phase whose mix was sent. */
   readonly phase: string;

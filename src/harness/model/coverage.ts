@@ -40,29 +40,15 @@ export function addCoverage(a: AvailabilityCoverage, b: AvailabilityCoverage): A
   };
 }
 
-/** The sentence that JSON has. The share is rounded down, so that 100 % means every request. */
-export function coverageText(coverage: AvailabilityCoverage): string {
-  const { runs, requests, checkedRequests, runsWithFailover, runsWithLoadAfterFaults } = coverage;
-  const percent = Math.floor((100 * checkedRequests) / requests);
-  const share = `Availability was checked on ${percent} % of the requests`;
-  if (runs > 1)
-    return `${share} of ${runs} runs with faults: after a failover in ${runsWithFailover}, and after the last fault in ${runsWithLoadAfterFaults}`;
-  if (runsWithFailover > 0)
-    return `${share}, including a failover${runsWithLoadAfterFaults > 0 ? " and load" : ", but not"} after the last fault`;
-  return runsWithLoadAfterFaults > 0
-    ? `${share}, including load after the last fault, but no failover`
-    : `${share}, but not across a failover or after the last fault`;
-}
-
 const ALL_OF = new Intl.ListFormat("en-GB");
 const ANY_OF = new Intl.ListFormat("en-GB", { type: "disjunction" });
 
 /**
- * The situations that were checked, and those that were not. People are shown no share of the requests, because a few
- * seconds of a closed loop outweigh all the rest. Nor are they shown the numbers of runs, which include retries and the
+ * The situations that were checked, and those that were not. The text has no share of the requests, because a few
+ * seconds of a closed loop outweigh all the rest. Nor does it have the numbers of runs, which include retries and the
  * runs within one entry of a suite, and so would contradict the result's own count.
  */
-export function shownCoverage(coverage: AvailabilityCoverage): string {
+export function coverageText(coverage: AvailabilityCoverage): string {
   const { runs, checkedRequests, runsWithFailover, runsWithLoadAfterFaults } = coverage;
   if (checkedRequests === 0) return `Availability was not checked${runs > 1 ? " in the runs with faults" : ""}`;
   const { runsWithLoadBeforeFaults = 0, runsWithLoadInFaults = 0 } = coverage;

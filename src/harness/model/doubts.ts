@@ -41,20 +41,20 @@ export interface Doubt {
   readonly fault?: string;
   readonly cause: DoubtCause;
   readonly text: string;
-  /** The text to display in place of the stored one; see model/wording.ts. */
-  readonly shown?: { readonly text?: string };
   readonly details?: readonly string[];
 }
+
+/** Begins the sentence that blames a doubt on a stall. */
+export const HOST_STALLED = "The host stalled";
+
+/** Why a run that left no verdict cannot pass. */
+export const KILLED = "the run was killed or did not finish";
 
 /** Replaces the advice of `lower-bound` for an outage that only the heal ended. */
 export const SIDE_OUTAGE_ADVICE =
   "If that side of the fault should serve before the heal, make the fault last longer than the threshold's limit. If it cannot serve, as an isolated member cannot, set the threshold on the other side, or limit the time after the heal with `request.run.recovery`.";
 
-/**
- * What each cause means and what the user can do about it, as Markdown for results and for docs/reference/causes.md.
- * Some of these texts are also written to JSON, where they must keep their words (see wording.ts): the advice of
- * `previous-failed`, `NO_METRICS_ADVICE`, and the meaning of a cause that `Findings.result` gets beside a violation.
- */
+/** What each cause means and what the user can do about it, as Markdown for results and docs/reference/causes.md. */
 export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; readonly advice: string }>> = {
   "check-threw": {
     meaning: "A check threw an error or returned an invalid result, so it may have missed a violation.",

@@ -12,7 +12,6 @@ import { EXIT, type Prerequisite, SIGNAL_EXITS } from "./exit.ts";
 import { distinctFailures, type Failure, isLogged } from "./failure.ts";
 import { byHarm, type Harm } from "./harm.ts";
 import type { ValueQualifier } from "./qualifiers.ts";
-import { amended, inWording, type Wording } from "./wording.ts";
 
 export type Status = "PASS" | "FAIL" | "INCONCLUSIVE";
 
@@ -142,10 +141,8 @@ export type Evidence = Classification & {
   readonly entry?: { readonly plan: string; readonly target: string };
   /** For the note that a series continues: the targets that were replaced, which are none if a plan was renamed. */
   readonly replacedTargets?: readonly string[];
-  /** If the summary counts the runs of a series: what people are shown of one such run, without the count. */
+  /** If the summary counts the runs of a series: the summary of one such run, without the count. */
   readonly example?: string;
-  /** For a liveness failure during the load: a label of its main symptom, such as "put (api)". Only scripts read it. */
-  readonly stuck?: string;
   /** For a liveness failure: the period of its main symptom, on the run's clock. Absent up to 0.3.0. */
   readonly window?: { readonly startNs: number; readonly endNs: number };
   /** For the note of the waiver `explained-by-fault`: how much was left to check. */
@@ -156,14 +153,8 @@ export type Evidence = Classification & {
   readonly isRemark?: true;
   /** For a warning: it is about the measurement, so it is displayed as this caveat. */
   readonly asCaveat?: CaveatName;
-  /** What qualifies the value of a threshold. */
+  /** What qualifies the value of a threshold. The summary does not state it. */
   readonly qualifiers?: readonly ValueQualifier[];
-  /** What people are shown instead, which leaves out `qualifiers`. Change any of these texts with `amended`. */
-  readonly shown?: { readonly subject?: string; readonly summary?: string; readonly details?: readonly string[] };
-  /** A phrase of the summary, and the one that `shown` has instead. Only scripts read it. */
-  readonly rewording?: { readonly stored: string; readonly shown: string };
-  /** The phrases of the summary or the details that state `qualifiers`. Only scripts read it. Absent up to 0.4.0. */
-  readonly caveats?: readonly string[];
   /** Set by `waive`: the waiver, the kind that it lowered, and the number of occurrences (default: 1). */
   readonly waived?: { readonly by: WaiverName; readonly kind: EvidenceKind; readonly count?: number };
 };
@@ -345,9 +336,15 @@ export function mapEvidence(outcome: Outcome, describe: (evidence: Evidence) => 
 /** The evidence with `prefix` and a colon before its summary. */
 export function withPrefix(prefix: string, evidence: Evidence): Evidence {
   return {
-    ...amended(evidence, ({ summary }) => ({ summary: `${prefix}: ${summary}` })),
+    ...evidence,
+    summary: `${prefix}: ${evidence.summary}`,
     ...(evidence.example !== undefined && { example: `${prefix}: ${evidence.example}` }),
   };
+}
+
+/** The evidence with `suffix` at the end of its summary. */
+export function withSuffix(evidence: Evidence, suffix: string): Evidence {
+  return { ...evidence, summary: evidence.summary + suffix };
 }
 
 /** Attributes evidence that prevents a pass to the previous build. Returns any other evidence unchanged. */
@@ -357,7 +354,7 @@ export function ofPreviousBuild(evidence: Evidence): Evidence {
 
 /** The evidence with `more` after its own details. */
 export function withDetails(evidence: Evidence, more: readonly string[]): Evidence {
-  return amended(evidence, ({ details = [] }) => ({ details: [...details, ...more] }));
+  return { ...evidence, details: [...(evidence.details ?? []), ...more] };
 }
 
 /** Evidence that a signal cut `subject` short; none if `signal` is null. */
@@ -378,11 +375,11 @@ export function leadingReason({ reasons }: Outcome): Evidence | undefined {
 }
 
 /** A one-line summary of an outcome: one reason and the number of further ones, or `ifPassed` for a pass. */
-export function headlineOf(outcome: Outcome, ifPassed: string, wording: Wording): string {
+export function headlineOf(outcome: Outcome, ifPassed: string): string {
   const { reasons } = outcome;
-  const first = wording === "shown" ? leadingReason(outcome) : reasons[0];
+  const first = leadingReason(outcome);
   if (first === undefined) return ifPassed;
-  const { summary } = inWording(first, wording);
+  const { summary } = first;
   return reasons.length === 1 ? summary : `${summary} (and ${reasons.length - 1} more)`;
 }
 

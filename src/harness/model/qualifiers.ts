@@ -53,9 +53,17 @@ export type EnvironmentQualifier =
   | { readonly kind: "killed" }
   | Legacy;
 
-/** Each qualifier once, in the order of their first occurrence. */
-export function distinctQualifiers<Qualifier extends ValueQualifier | EnvironmentQualifier>(
+/** The field `qualifiers` of a result. It has each qualifier once, and is absent if there are none. */
+export function qualifiersField<Qualifier extends ValueQualifier | EnvironmentQualifier>(
   all: readonly Qualifier[],
-): readonly Qualifier[] {
-  return [...new Map(all.map((one) => [JSON.stringify(one, Object.keys(one).sort()), one])).values()];
+): { readonly qualifiers?: readonly Qualifier[] } {
+  const distinct = new Map(all.map((one) => [JSON.stringify(one, Object.keys(one).sort()), one]));
+  return all.length === 0 ? {} : { qualifiers: [...distinct.values()] };
+}
+
+export function withEnvironmentQualifiers<Described extends { readonly qualifiers?: readonly EnvironmentQualifier[] }>(
+  environment: Described,
+  more: readonly EnvironmentQualifier[],
+): Described {
+  return { ...environment, ...qualifiersField([...(environment.qualifiers ?? []), ...more]) };
 }

@@ -412,13 +412,9 @@ export interface MachineEnvironment {
   readonly fsyncP99Ns: number | null;
   /** The circumstances that qualify the run. Absent if there are none. */
   readonly qualifiers?: readonly EnvironmentQualifier[];
-  /** A sentence for each of `qualifiers`. */
-  readonly warnings: readonly string[];
 }
 
 export interface Environment extends MachineEnvironment {
-  /** The phases of the qualifiers `generator-saturated`. Absent if none. Only scripts read it. */
-  readonly saturated?: readonly { readonly phase: string; readonly busyPercent: number }[];
   readonly faultlineVersion: string;
   readonly target: string;
   /** The build that the members started with. Absent in runs of earlier versions. */
@@ -427,8 +423,6 @@ export interface Environment extends MachineEnvironment {
   readonly otherBuilds?: readonly BuildIdentity[];
   /** Such as "etcd 3.7.3 (go1.26.8)". Absent for an external cluster, and in runs of earlier versions. */
   readonly buildName?: string;
-  /** The text to display in place of the stored one; see model/wording.ts. */
-  readonly shown?: { readonly target?: string };
   /** The user's name for the build, from `--label`. */
   readonly label?: string;
   readonly proxy: string;

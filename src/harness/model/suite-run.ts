@@ -128,8 +128,6 @@ export interface SuiteEntry {
   readonly outcome: "passed" | "failed" | "known" | "inconclusive" | "skipped";
   readonly exitCode: number;
   readonly headline: string;
-  /** The headline to display in place of the stored one; see model/wording.ts. */
-  readonly shown?: { readonly headline?: string };
   /** The command that reproduces this run. */
   readonly command: string;
   /** Path of the HTML report, relative to history.jsonl; null if it was not kept. */
@@ -185,7 +183,7 @@ export interface SuiteEntry {
 }
 
 /** An attempt that a retry has replaced. Its evidence is among that of its entry. */
-export interface SupersededRun extends Pick<SuiteEntry, "seed" | "headline" | "shown" | "report"> {
+export interface SupersededRun extends Pick<SuiteEntry, "seed" | "headline" | "report"> {
   readonly tookMs: number;
 }
 

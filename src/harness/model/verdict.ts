@@ -123,8 +123,6 @@ export interface CheckResult {
   readonly doubt?: Pick<Doubt, "cause" | "text">;
   /** A one-sentence summary for display. */
   readonly summary: string;
-  /** The summary to display in place of the stored one; see model/wording.ts. */
-  readonly shown?: { readonly summary?: string };
   /** The first findings, at most 20. `findingsTotal` counts all. */
   readonly findings: readonly Finding[];
   readonly findingsTotal: number;
@@ -194,8 +192,6 @@ export interface Verdict extends HasTraits {
   /** The outcome of the whole run, and the source of `headline` and `exitCode`. */
   readonly outcome: Outcome;
   readonly headline: string;
-  /** The headline to display in place of the stored one; see model/wording.ts. */
-  readonly shown?: { readonly headline?: string };
   readonly exitCode: number;
   readonly interrupted: boolean;
   /** Members that crashed. Absent in verdicts of release 0.1.0. */

@@ -3,7 +3,6 @@ import { addCoverage, coverageText } from "../model/coverage.ts";
 import { plural } from "../model/format.ts";
 import { byHarm } from "../model/harm.ts";
 import { type Evidence, failuresIn, harmOf, statusOf, withPrefix } from "../model/outcome.ts";
-import { asShown } from "../model/wording.ts";
 import { WAIVER_LIMITS, waive } from "./waivers.ts";
 
 /** The waivers that apply to a series. One without any, such as `run --repeat`, needs every run to be conclusive. */
@@ -90,5 +89,5 @@ function mergePair(first: Evidence, later: Evidence): Evidence {
 /** Puts before one run's summary how many runs had such a result. The others may concern another fault or member. */
 export function withRunCount(evidence: Evidence, count: number, total: number): Evidence {
   const counted = `In ${count} of ${plural(total, "run")}${count > 1 ? ", for example" : ""}`;
-  return { ...withPrefix(counted, evidence), example: asShown(evidence).summary };
+  return { ...withPrefix(counted, evidence), example: evidence.summary };
 }

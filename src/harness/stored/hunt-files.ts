@@ -1,10 +1,11 @@
 /** The folder of a hunt, which has its page and its summary. The folders of its runs are beside it. */
 import { readdirSync, readFileSync } from "node:fs";
 import { z } from "zod";
-import type { Outcome } from "../model/outcome.ts";
+import { mapEvidence, type Outcome } from "../model/outcome.ts";
 import { findConfined, requireConfined } from "./confined-path.ts";
 import { type Format, format, parseStored, text, timestamp } from "./formats/format.ts";
 import { OUTCOME } from "./formats/shared.ts";
+import { typedEvidence } from "./upgrade/causes.ts";
 
 export const HUNT_FILES = { summary: "hunt.json", page: "report.html" } as const;
 
@@ -25,7 +26,8 @@ const HUNT_SUMMARY: Format<HuntSummary> = format(
 /** Throws a system error if the file is missing, and `RunFileError` if it is a link or damaged. */
 export function readHuntSummary(folder: string): HuntSummary {
   const path = requireConfined(folder, HUNT_FILES.summary);
-  return parseStored(readFileSync(path, "utf8"), HUNT_SUMMARY, path);
+  const summary = parseStored(readFileSync(path, "utf8"), HUNT_SUMMARY, path);
+  return { ...summary, outcome: mapEvidence(summary.outcome, typedEvidence) };
 }
 
 /** The page of the newest hunt whose `--out` was `out`, or null. Both paths are relative to `reportsDir`. */

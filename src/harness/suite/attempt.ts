@@ -33,8 +33,6 @@ export interface Attempt {
   readonly tookMs: number;
   readonly exitCode: number;
   readonly headline: string;
-  /** The headline to display in place of the stored one; see model/wording.ts. */
-  readonly shown?: { readonly headline?: string };
   /** The command line that reproduces the run. */
   readonly command: string;
   /** The version that the target reports. Null if the run did not test exactly one build. */

@@ -5,9 +5,7 @@ import { checkDocument } from "../../../src/commands/run/verdict-document.ts";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import type { VerdictInput } from "../../../src/harness/checks/verdict.ts";
 import { evaluateRunThresholds } from "../../../src/harness/metrics/thresholds.ts";
-import { PHRASES } from "../../../src/harness/model/released.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
-import { worded } from "../../../src/harness/model/wording.ts";
 import { waive } from "../../../src/harness/policy/waivers.ts";
 import type { ResultDocument } from "../../../src/harness/report/document/result.ts";
 import { gate } from "../../../src/harness/run/evaluate/gate.ts";
@@ -65,7 +63,7 @@ export const VERDICTS: Readonly<Record<string, Verdict>> = {
     liveness: [
       waive("stalled-host", {
         ...OUTAGE,
-        ...worded((wording) => ({ summary: `${PHRASES.hostStalled[wording]}, so liveness is inconclusive` })),
+        summary: "The host stalled, so liveness is inconclusive",
       }),
     ],
   }),

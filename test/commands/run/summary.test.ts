@@ -6,7 +6,6 @@ import { stripVTControlCharacters } from "node:util";
 import { checkDocument } from "../../../src/commands/run/verdict-document.ts";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { caveatOf } from "../../../src/harness/model/caveats.ts";
-import { asShown } from "../../../src/harness/model/wording.ts";
 import { gate } from "../../../src/harness/run/evaluate/gate.ts";
 import { readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { failedCheck, STALE_READ } from "../../harness/report/partitioned-run.ts";
@@ -45,7 +44,7 @@ test("every outcome fits 80 by 30, and the lines that scripts read stay whole", 
   const command = `faultline run steady${" --set members=5".repeat(5)}`;
   for (const verdict of [...Object.values(VERDICTS), many]) {
     const lines = screenOf({ ...runDocument(verdict), command }).split("\n");
-    const headline = asShown(verdict).headline;
+    const headline = verdict.headline;
     assert.ok(lines.includes(`VERDICT ${verdict.outcome.status}  ${headline}`));
     assert.deepEqual(lines.slice(-2), ["report   reports/run-1/report.html", `repeat   ${command}`]);
   }

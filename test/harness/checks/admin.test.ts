@@ -4,8 +4,8 @@ import { test } from "node:test";
 import { combine } from "../../../src/harness/checks/verdict.ts";
 import { ADMIN_CLIENT } from "../../../src/harness/model/account.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
-import { decideOutcome, evidenceOfPart } from "../../../src/harness/model/outcome.ts";
-import { suiteHeadline } from "../../../src/harness/suite/result/outcome.ts";
+import { evidenceOfPart } from "../../../src/harness/model/outcome.ts";
+import { decideSuiteRun } from "../../../src/harness/suite/result/outcome.ts";
 import { checkOne } from "./check-one.ts";
 import { evidenceOf, fault, INTERNAL, kindOf, S, starved } from "./liveness/scenario.ts";
 
@@ -17,7 +17,7 @@ function unserved(method: string): RunEvent {
 
 test("an unserved request fails liveness even during a fault or a stall, since its member served writes", () => {
   const [found] = evidenceOf({ events: [unserved("MemberPromote"), ...fault(1, 35)], starvation: starved(1, 35) });
-  assert.deepEqual([found?.kind, found?.stuck], ["liveness", "MemberPromote"]);
+  assert.deepEqual([found?.kind, found?.outages[0].what], ["liveness", "MemberPromote"]);
   assert.match(found?.summary ?? "", /MemberPromote failed 3 times in a row in 21\.0 s through n2/);
 });
 
@@ -28,17 +28,15 @@ test("a scan of the store is excused only by a fault or a stall at the same time
   assert.equal(kindOf({ events: [scan], starvation: starved(1, 35) }), "inconclusive");
 });
 
-test("a failure that a stall leaves undecided leads the shown headlines with its symptom", () => {
+test("a failure that a stall leaves undecided leads the headlines with its symptom", () => {
   const liveness = evidenceOf({ events: [unserved("Defragment")], starvation: starved(1, 35) });
   const doubts = [{ cause: "fault-unverified", text: "fault admin could not be verified" }];
   const input = { planned: [], checks: [], crashed: [], interruptedBy: null, doubts, liveness };
-  const { headline, shown, outcome } = combine(input);
-  assert.match(shown.headline, /^[^.]*Defragment failed .*\. The host stalled .*inconclusive \(and 1 more\)$/);
-  assert.equal(headline, "Inconclusive: fault admin could not be verified (and 1 more)");
-  assert.match(outcome.reasons[1].summary, /^The host starved the run .*, so liveness is inconclusive: /);
-  const ofSuite = decideOutcome([], evidenceOfPart({ subject: "admin on ts", summary: "" }, outcome));
-  assert.ok(suiteHeadline([], ofSuite, 0, "shown").startsWith(`admin on ts: ${shown.headline}`));
-  assert.equal(combine({ ...input, crashed: ["n1"] }).shown, undefined);
+  const { headline, outcome } = combine(input);
+  assert.match(headline, /^[^.]*Defragment failed .*\. The host stalled .*inconclusive \(and 1 more\)$/);
+  const ofSuite = decideSuiteRun({ runs: [] }, [], evidenceOfPart({ subject: "admin on ts", summary: "" }, outcome));
+  assert.ok(ofSuite.headline.startsWith(`admin on ts: ${headline}`));
+  assert.equal(combine({ ...input, crashed: ["n1"] }).headline, "n1 crashed");
 });
 
 test("an error of a scan is excused by no delay, but by another fault on its member", () => {
@@ -55,7 +53,7 @@ test("an error of a scan is excused by no delay, but by another fault on its mem
 test("nothing excuses a corrupt backup", () => {
   const events = [{ ...OF_ADMIN, kind: "backup-corrupt", bytes: 4096 }, ...fault(1, 35)];
   const [found] = evidenceOf({ events, starvation: starved(1, 35) });
-  assert.deepEqual([found?.kind, found?.stuck], ["liveness", "Snapshot"]);
+  assert.deepEqual([found?.kind, found?.outages[0].what], ["liveness", "Snapshot"]);
 });
 
 test("the errors of faults' requests do not count towards the load's error rates", () => {

@@ -198,17 +198,10 @@ test("what a deviation covers does not hide the rest of its class", () => {
   );
 });
 
-test("an outage comes after a lost write and before a gap, which keeps its exit code and stored headline", () => {
+test("an outage comes after a lost write and before a gap, which keeps its exit code", () => {
   const outage = { subject: "liveness", kind: "liveness", summary: "No write succeeded" } as const;
   const gap = amendVerdict(verdictOf(read(kv("2", 7, 2, 2), 9, 7), []), [outage]);
-  deepEqual(
-    [gap.exitCode, gap.headline, gap.shown?.headline],
-    [
-      2,
-      "Consistency violation: linearizable. No write succeeded",
-      "No write succeeded. Consistency violation: linearizable",
-    ],
-  );
+  deepEqual([gap.exitCode, gap.headline], [2, "No write succeeded. Consistency violation: linearizable"]);
   equal(failuresOf(gap)[0]?.kind, "liveness");
   const lost = amendVerdict(verdictOf(read(kv("1", 2), 9, 7), []), [outage]);
   equal(failuresOf(lost)[0]?.class, "lost write");

@@ -21,5 +21,5 @@ test("data on tmpfs causes a warning", { skip: process.platform !== "linux" && "
   if (type !== "tmpfs") return t.skip(`/dev/shm is ${type}`);
   const dataDir = `/dev/shm/faultline-test-${process.pid}`;
   t.after(async () => (await import("node:fs")).rmSync(dataDir, { recursive: true, force: true }));
-  assert.match(inspectEnvironment(dataDir).warnings[0] ?? "", /is in memory \(tmpfs\)/);
+  assert.deepEqual(inspectEnvironment(dataDir).qualifiers, [{ kind: "in-memory", filesystem: "tmpfs" }]);
 });

@@ -11,6 +11,7 @@ import { knownMetrics } from "../../../src/harness/metrics/known.ts";
 import { MEASURES, type MeasureName, measureOf } from "../../../src/harness/metrics/measures.ts";
 import { samplesOf } from "../../../src/harness/metrics/samples.ts";
 import { evaluateRunThresholds, readThresholds } from "../../../src/harness/metrics/thresholds.ts";
+import { warningText } from "../../../src/harness/model/qualifier-texts.ts";
 import { applicationImpacts } from "../../../src/harness/report/text/impact/applications.ts";
 import { worstPlaceTexts } from "../../../src/harness/report/text/places.ts";
 import { gate } from "../../../src/harness/run/evaluate/gate.ts";
@@ -326,8 +327,11 @@ test("a cold interval has no warm CPU, and a warning if its cost is still fallin
   const scenario = WARMING_UP;
   const { samples, metrics } = simulate(scenario);
   assert.equal(metrics.has("request.steady.warm-cpu"), false);
-  assert.match(samples.environment.warnings.join(), /^steady was still warming up: a request took 2.0 times[^,]*$/);
-  assert.deepEqual(simulate(warmingUp(0.24)).samples.environment.warnings, []);
+  assert.match(
+    samples.environment.qualifiers.map(warningText).join(),
+    /^steady was still warming up: a request took 2.0 times[^,]*$/,
+  );
+  assert.deepEqual(simulate(warmingUp(0.24)).samples.environment.qualifiers, undefined);
   const restart = { atNs: CUT.endNs, kind: "member-started", member: "n2", pid: 1 } as const;
   const restarted = simulate({ ...scenario, events: [...(scenario.events ?? []), restart] });
   assert.equal(restarted.metrics.has("request.run.warm-cpu"), false);

@@ -43,7 +43,7 @@ function samplesWith(...leaders: readonly (readonly [seconds: number, term: numb
   const recorded = {
     plan: PLAN,
     registry: BUILT_IN,
-    subject: { plan: PLAN, cluster: { members: [] }, machine: { warnings: [] } },
+    subject: { plan: PLAN, cluster: { members: [] }, machine: {} },
     load: { driver: { recorder }, saturated: [], starvation: [], cpu: [], measuredApps: [] },
     journal: { events: events.sort((a, b) => a.atNs - b.atNs), startedAt: new Date(0), nowNs: () => 62e9 },
   };

@@ -5,6 +5,7 @@ import { runChecks } from "../../../src/harness/checks/run-checks.ts";
 import { knownMetrics, planMetrics } from "../../../src/harness/metrics/known.ts";
 import { metricsOf } from "../../../src/harness/metrics/metrics.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { qualifiedSummary } from "../../../src/harness/report/text/caveats.ts";
 import { checkSettingsOf } from "../../../src/harness/run/evaluate/check-settings.ts";
 import { samplesSettingsOf } from "../../../src/harness/run/evaluate/samples.ts";
 import {
@@ -112,7 +113,7 @@ test("a plan without faults accepts healthy, but does not list it", () => {
 test("a threshold that sees only part of its phase says which, and names the alternative", () => {
   const { verdict, evidence } = gated(SLOW_FOR_GOOD, "put.steady.p90 < 100ms");
   assert.equal(verdict, "met");
-  assert.match(evidence.summary, /only the first 10.0 s of its phase's 30.0 s, .* use put\.healthy\.p90$/);
+  assert.match(qualifiedSummary(evidence), /only the first 10.0 s of its phase's 30.0 s, .* use put\.healthy\.p90$/);
   for (const where of ["healthy", "cut", "after-cut"]) {
     const result = gated(SLOW_FOR_GOOD, `put.${where}.p90 < 100ms`);
     assert.deepEqual([result.verdict, result.partial], ["missed", undefined]);

@@ -91,7 +91,7 @@ function samplesOf(scenario: Scenario, epochSeconds: number) {
     const soFar = events.filter(({ atNs }) => atNs <= untilNs);
     accumulator.add({ operations, watchEvents: new WatchEvents(texts), events: soFar, untilNs, disrupted });
   }
-  return accumulator.samples({ events, durationNs, disrupted, cpu: [], environment: { warnings: [] } });
+  return accumulator.samples({ events, durationNs, disrupted, cpu: [], environment: {} });
 }
 
 /** Checks the outages that `truths` names, in seconds, both whole and in epochs. `"*"` stands for all others. */

@@ -44,7 +44,7 @@ function run(plan, ...thresholds: string[]) {
     { atNs: i * SECOND, kind: "phase-started", phase: name },
     { atNs: (i + 1) * SECOND, kind: "phase-ended", phase: name },
   ]);
-  const facts = { events, durationNs: 2 * SECOND, cpu: [], unsent: 0, environment: { warnings: [] } };
+  const facts = { events, durationNs: 2 * SECOND, cpu: [], unsent: 0, environment: {} };
   const samples = samplesOf({ ...samplesSettingsOf(plan), ...facts }, operations, new WatchEvents(operations.texts));
   const results = evaluateRunThresholds(readThresholds({ ...plan, thresholds }).thresholds, samples, { staleness: [] });
   return { events, samples, results, values: results.map(({ value }) => value) };

@@ -83,7 +83,6 @@ function input(events: readonly RunEvent[], changes: Partial<SamplesInput> = {})
       cores: 2,
       filesystem: "ext4",
       fsyncP99Ns: null,
-      warnings: [],
     },
     unsent: 3,
     phases: [most, warmUp, steady],

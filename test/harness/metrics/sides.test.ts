@@ -73,7 +73,7 @@ function measure(
   const facts = {
     run: "r",
     command: "faultline run p",
-    environment: { warnings: [], target: "ts", proxy: "embedded" },
+    environment: { target: "ts", proxy: "embedded" },
     unsent: 0,
     cpu: [],
   };

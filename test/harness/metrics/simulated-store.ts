@@ -163,7 +163,7 @@ function evaluate(scenario: Scenario) {
     subject: {
       plan: PLAN,
       cluster: { members: MEMBERS.map((name) => ({ name })) },
-      machine: { warnings: [], ...scenario.machine },
+      machine: { ...scenario.machine },
     },
     load: {
       driver: { recorder },

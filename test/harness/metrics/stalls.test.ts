@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { capacityQualifiersIn } from "../../../src/harness/bench/compare/samples.ts";
 import { evaluateOverRuns } from "../../../src/harness/metrics/thresholds.ts";
+import { qualifiedSummary } from "../../../src/harness/report/text/caveats.ts";
 import { concludeThreshold } from "../../../src/harness/run/evaluate/gate.ts";
 import { BUSY, gated, MS, RATE, type Request, type Scenario, SECOND, simulate } from "./simulated-store.ts";
 
@@ -45,7 +46,7 @@ test("a stall only marks a met threshold, a lower limit and other measures", () 
   ]) {
     const { verdict, evidence } = gated(frozen(5), text);
     assert.equal(verdict, expected, text);
-    assert.match(evidence.summary, /stalls? of the host/);
+    assert.match(qualifiedSummary(evidence), /stalls? of the host/);
   }
 });
 

@@ -45,8 +45,7 @@ function timelineOf(records, segmentNs = 40 * S) {
     const watchEvents = WatchEvents.of(ofType("event"), operations.texts);
     accumulator.add({ operations, watchEvents, watchers: ofType("watcher"), events, untilNs });
   }
-  return accumulator.samples({ environment: { warnings: [] }, unsent: 0, cpu: [], events, durationNs: 40 * S })
-    .timeline;
+  return accumulator.samples({ environment: {}, unsent: 0, cpu: [], events, durationNs: 40 * S }).timeline;
 }
 
 /** `expected` has the age in seconds at some seconds of the run, which must be the same whole and in segments. */

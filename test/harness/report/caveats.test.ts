@@ -1,4 +1,4 @@
-/** Tests that a result says its caveats once, on one line, and keeps their details and its stored texts. */
+/** Tests that a result says its caveats once, on one line, and keeps their details. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
@@ -6,9 +6,10 @@ import { capacityDocument } from "../../../src/harness/bench/capacity/report/doc
 import { amendVerdict } from "../../../src/harness/checks/verdict.ts";
 import { storageEnvironment } from "../../../src/harness/host/environment.ts";
 import { decideOutcome, evidenceOfPart, headlineOf, withPrefix } from "../../../src/harness/model/outcome.ts";
-import { qualifierText } from "../../../src/harness/model/released.ts";
+import { qualifierText, warningText } from "../../../src/harness/model/qualifier-texts.ts";
 import { evaluateSeries } from "../../../src/harness/policy/series.ts";
 import { waive } from "../../../src/harness/policy/waivers.ts";
+import { junitOf } from "../../../src/harness/report/ci/junit.ts";
 import { leadOf, suiteHead } from "../../../src/harness/report/dashboard/head.ts";
 import { headOf } from "../../../src/harness/report/document/head.ts";
 import { resultMarkdown } from "../../../src/harness/report/document/markdown.ts";
@@ -28,7 +29,7 @@ import { partitionedRun } from "./partitioned-run.ts";
 
 const STALLED = { kind: "host-stall", isMostOfInterval: false };
 const LATE = { kind: "generator-late" };
-const [stalled, late] = [STALLED, LATE].map(qualifierText);
+const stalled = qualifierText(STALLED);
 const PASSED = verdictOf({ checks: VERDICTS["a pass"].checks });
 const [MISSED] = VERDICTS["a missed threshold"].thresholds;
 const HEADLINE = "Threshold missed: put.steady.p50 < 5ms, measured: 6.01 ms (n = 480)";
@@ -46,7 +47,8 @@ test("the line says each cause once, however many values have it", () => {
 });
 
 test("a missed threshold has a short headline, and every output keeps the details", async () => {
-  assert.ok(QUALIFIED.headline.startsWith(`${HEADLINE}; ${late}; ${stalled}; it covers only the first 3.00 s`));
+  assert.equal(QUALIFIED.headline, HEADLINE);
+  assert.ok(junitOf("run", QUALIFIED.outcome).includes(`; ${stalled}; it covers only the first 3.00 s`));
   const document = runDocument(QUALIFIED);
   assert.equal(headOf(document).sentence, HEADLINE);
   assert.equal(terminalText(document).match(/stall/g)?.length, 1);
@@ -71,7 +73,7 @@ test("a series moves the caveats of its runs' thresholds to its own line", () =>
   const runs = ["run 1", "run 2"];
   const evidence = runs.flatMap((subject) => evidenceOfPart({ subject, summary: "" }, QUALIFIED.outcome));
   const outcome = decideOutcome(runs, evidence);
-  const { sentence, reasons, caveatDetails } = headOf({ outcome, headline: headlineOf(outcome, "", "shown") });
+  const { sentence, reasons, caveatDetails } = headOf({ outcome, headline: headlineOf(outcome, "") });
   assert.equal(sentence, `run 1: ${HEADLINE} (and 1 more)`);
   assert.deepEqual(
     reasons.map(({ text }) => text),
@@ -96,7 +98,7 @@ test("a warning about the store keeps its own line, and one about the measuremen
   const head = headOf(runDocument(verdict, { ...samples, environment }));
   assert.deepEqual(head.warnings, [summary]);
   assert.equal(head.caveat, "Caveat: A disk would be slower, because the data was in memory.");
-  assert.deepEqual(head.caveatDetails, environment.warnings);
+  assert.deepEqual(head.caveatDetails, environment.qualifiers.map(warningText));
 });
 
 test("a capacity that was measured in memory says so as a caveat, also in the terminal", async () => {

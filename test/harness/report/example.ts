@@ -147,7 +147,7 @@ function samples(text: string): Samples {
       cores: 2,
       filesystem: "ext4",
       fsyncP99Ns: 2e6,
-      warnings: [text],
+      qualifiers: [{ kind: "legacy", text }],
     },
     capacity: (["get-serializable", "get-linearizable"] as const).map((name) => ({
       phase: name,

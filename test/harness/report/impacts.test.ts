@@ -127,7 +127,7 @@ function run({
     plan,
     registry: BUILT_IN,
     command: "faultline run p",
-    subject: { plan, cluster: { members: MEMBERS.map((name) => ({ name })) }, machine: { warnings: [] } },
+    subject: { plan, cluster: { members: MEMBERS.map((name) => ({ name })) }, machine: {} },
     load: {
       driver: { recorder },
       saturated: [],

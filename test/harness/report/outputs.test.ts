@@ -79,7 +79,7 @@ test("a crash and a fault without effect reach JUnit and the annotations, althou
     doubts: [{ cause: "fault-unverified", text: "fault kill could not be verified" } as const],
   }).outcome;
   assert.match(junitOf("x", crashed), /name="run" time="0.000"><failure message="n2 crashed \(disk full\)">/);
-  assert.match(junitOf("x", doubtful), /name="run" time="0.000"><error message="Inconclusive: fault kill/);
+  assert.match(junitOf("x", doubtful), /name="run" time="0.000"><error message="fault kill/);
   assert.deepEqual(annotationsOf(crashed), ["::error title=faultline run::n2 crashed (disk full)"]);
   assert.match(annotationsOf(doubtful).join(), /^::error title=faultline run::Inconclusive/);
   assert.deepEqual(annotationsOf(verdictOf("valid").outcome), []);

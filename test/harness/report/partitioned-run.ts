@@ -164,7 +164,7 @@ export function partitionedRun(
   ];
   const example = exampleRun("a test machine");
   const operations = Operations.of(records);
-  const environment = { ...example.samples.environment, warnings: [] };
+  const environment = { ...example.samples.environment, qualifiers: undefined };
   const input = {
     ...example.samples,
     command: "node main.js run steady --seed 7",

@@ -1,7 +1,6 @@
 /** What the results of every release say, without the measurements and the texts of findings. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { asShown } from "../../../src/harness/model/wording.ts";
 import { readEpochResults } from "../../../src/harness/stored/epochs/files.ts";
 import { readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
@@ -33,7 +32,7 @@ function pick(value: object, keys: readonly string[]): object {
 }
 
 function evidenceFacts(evidence): object {
-  return pick(asShown(evidence), evidence.kind === "pass" ? EVIDENCE_FIELDS : ["summary", ...EVIDENCE_FIELDS]);
+  return pick(evidence, evidence.kind === "pass" ? EVIDENCE_FIELDS : ["summary", ...EVIDENCE_FIELDS]);
 }
 
 function outcomeFacts({ reasons, notes, ...outcome }): object {
@@ -47,9 +46,9 @@ function checkFacts(check): object {
 
 function entryFacts(entry): object {
   return {
-    ...pick(asShown(entry), ["outcome", "exitCode", "headline", "issues", "broken"]),
+    ...pick(entry, ["outcome", "exitCode", "headline", "issues", "broken"]),
     evidence: entry.evidence?.map(evidenceFacts),
-    superseded: entry.superseded?.map((run) => asShown(run).headline),
+    superseded: entry.superseded?.map((run) => run.headline),
   };
 }
 
@@ -61,12 +60,11 @@ async function runFacts(folder: string): Promise<object> {
     for await (const { checks, liveness } of readEpochResults(folder))
       epochs.push([...checks.map((check) => `${check.check}: ${check.verdict}`), ...liveness.map(evidenceFacts)]);
   return {
-    ...pick(asShown(verdict), ["verdict", "exitCode", "headline"]),
+    ...pick(verdict, ["verdict", "exitCode", "headline"]),
     outcome: outcomeFacts(verdict.outcome),
     checks: verdict.checks.map(checkFacts),
     thresholds: verdict.thresholds?.map((result) => pick(result, ["verdict", "value", "limit", "onlyInStalls"])),
-    environment:
-      has("samples.json") && pick(asShown(readSamples(folder).environment), ["target", "path", "qualifiers"]),
+    environment: has("samples.json") && pick(readSamples(folder).environment, ["target", "path", "qualifiers"]),
     epochs,
   };
 }

@@ -447,7 +447,7 @@ describe("a suite", () => {
     const warnings = evidenceOf(suiteRun.outcome).filter(({ kind }) => kind === "warning");
     assert.deepEqual(
       warnings.map(({ subject }) => subject),
-      ["trial on ts", "noisy node"],
+      ["trial on ts", "shared node"],
     );
     assert.equal(baselineBlocks(baselineRows(shownStandings(suiteRun, [])), 10)[0].rows[0][1], "~900 ms");
     assert.match(readFileSync(join(reportsDir, "index.html"), "utf8"), /shared node: its metrics are left out/);

@@ -32,7 +32,7 @@ test("without cat and node, data in memory is noticed, and nothing else is a war
     container.inspect = async () => ({ ...inspected, State: { ...inspected.State, Pid } });
     const memory = await inspectStorage(engine, container.id, "/memory");
     assert.deepEqual([memory.filesystem, memory.fsyncP99Ns], ["tmpfs", null]);
-    assert.match(memory.warnings.join("\n"), /^the data is in memory .*$/);
-    assert.deepEqual((await inspectStorage(engine, container.id, "/disk")).warnings, []);
+    assert.deepEqual(memory.qualifiers, [{ kind: "in-memory", filesystem: "tmpfs" }]);
+    assert.deepEqual((await inspectStorage(engine, container.id, "/disk")).qualifiers, undefined);
   }
 });

@@ -7,9 +7,7 @@ import { SpanSet } from "../../metrics/span-set.ts";
 import type { Doubt } from "../../model/doubts.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { formatTimestamp, plural } from "../../model/format.ts";
-import { PHRASES } from "../../model/released.ts";
 import type { CheckResult, CounterexampleStep, Finding, Situation } from "../../model/verdict.ts";
-import { inWording, type Phrase, type Wording, worded } from "../../model/wording.ts";
 import type { Hold } from "../metrics/holds.ts";
 import type { Lock } from "../metrics/locks.ts";
 import { type App, instanceNames } from "../model/app.ts";
@@ -35,10 +33,10 @@ export interface NeededSituation extends Omit<Situation, "app"> {
 
 export interface AppReport {
   /** What was seen: "4 holds". */
-  readonly summary: string | Phrase;
+  readonly summary: string;
   readonly checked: number;
   readonly findings?: readonly Finding[];
-  /** A clause that people read after the first finding, whose own text is a released sentence of JSON. */
+  /** A clause that follows the first finding in the check's summary. */
   readonly detail?: string | undefined;
   readonly warnings?: readonly string[];
   /** A warning for each violation that the waiver `step-down` forgives. */
@@ -80,15 +78,13 @@ export function appCheck({ requires: [key, has], check, ...labels }: AppCheck): 
       });
       const checked = reports.reduce((sum, report) => sum + report.checked, 0);
       const cause = CAUSES.find((candidate) => reports.some(({ doubt }) => doubt?.cause === candidate));
-      const texts = worded((wording) => ({
-        summary: reports.map((report) => inWording(report, wording).summary).join(" "),
-      }));
+      const summary = reports.map((report) => report.summary).join(" ");
       const warnings = reports.flatMap((report) => report.warnings).slice(0, FINDINGS_SHOWN_MAX);
       const situations = reports.flatMap((report) => report.situations);
       const stepDowns = reports.flatMap((report) => report.stepDowns);
       return {
-        ...findings.result(labels, checked, cause ?? "valid", texts.summary),
-        ...(reports.length > 0 ? texts : {}),
+        ...findings.result(labels, checked, cause ?? "valid", summary),
+        ...(reports.length > 0 ? { summary } : {}),
         ...(warnings.length > 0 ? { warnings } : {}),
         ...(stepDowns[0] ? { waived: { by: "step-down", count: stepDowns.length, summary: stepDowns[0] } } : {}),
         ...(situations.length > 0 ? { situations } : {}),
@@ -101,9 +97,7 @@ export function appCheck({ requires: [key, has], check, ...labels }: AppCheck): 
 const CAUSES = ["host-stall", "missing-data", "nothing-to-check"] as const;
 
 /** One application's part of a check's result. */
-interface Conclusion
-  extends Required<Pick<CheckResult, "summary" | "warnings" | "situations">>,
-    Pick<CheckResult, "shown"> {
+interface Conclusion extends Required<Pick<CheckResult, "summary" | "warnings" | "situations">> {
   readonly checked: number;
   readonly doubt: Doubt | undefined;
   readonly stepDowns: readonly string[];
@@ -120,18 +114,13 @@ function concluded(app: string, report: AppReport): Conclusion {
       .filter(({ isRequired }) => isRequired)
       .map((situation): Doubt => ({ cause: "nothing-to-check", text: untestedText(situation) })),
   ];
-  const ending = (wording: Wording): string => {
-    const detail = wording === "shown" && report.detail !== undefined ? `; ${report.detail}` : "";
-    if (finding !== undefined) return `; ${finding.text}${detail}`;
-    return doubt === undefined ? "" : `, but ${inWording(doubt, wording).text}`;
-  };
-  const seen = (wording: Wording): string =>
-    typeof report.summary === "string" ? report.summary : report.summary[wording];
+  const detail = report.detail === undefined ? "" : `; ${report.detail}`;
+  const reservation = doubt === undefined ? "" : `, but ${doubt.text}`;
   const isPass = finding === undefined && doubt === undefined;
   // Only a pass can be mistaken for proof of what was not tested.
   const untested = isPass ? missed.map((situation) => `${app}: ${untestedText(situation)}.`) : [];
   return {
-    ...worded((wording) => ({ summary: `${app}: ${seen(wording)}${ending(wording)}.` })),
+    summary: `${app}: ${report.summary}${finding === undefined ? reservation : `; ${finding.text}${detail}`}.`,
     checked,
     doubt,
     stepDowns,
@@ -174,7 +163,7 @@ export function exceeds(span: Span, limitNs: number, starvation: SpanSet): "yes"
 
 function stallDoubt({ startNs }: Span): Doubt {
   const symptom = `a limit was exceeded from ${formatTimestamp(startNs)}`;
-  return { cause: "host-stall", ...worded((wording) => ({ text: `${symptom} ${PHRASES.whileStalled[wording]}` })) };
+  return { cause: "host-stall", text: `${symptom} while the host stalled` };
 }
 
 export function holdStep(hold: Hold): CounterexampleStep {

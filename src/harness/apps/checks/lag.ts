@@ -7,7 +7,6 @@ import type { RunEvent } from "../../model/events.ts";
 import { formatRoughDuration, formatTimestamp } from "../../model/format.ts";
 import { MEMBERS_MAX, memberNames } from "../../model/plan.ts";
 import type { Finding } from "../../model/verdict.ts";
-import type { Phrase } from "../../model/wording.ts";
 import { faultEffects } from "../metrics/holds.ts";
 import { type AppRecordOf, recordsOfKind, type ViewLag } from "../model/checks.ts";
 import { type AppHistory, type AppReport, exceeds } from "./kind.ts";
@@ -17,7 +16,7 @@ const WARNING_MS = 2000;
 
 interface LagReport extends Required<Pick<AppReport, "findings" | "warnings" | "doubts" | "starved">> {
   /** Empty, or continues the summary of the check. */
-  readonly summary: Phrase;
+  readonly summary: string;
 }
 
 export function lagReport(history: AppHistory): LagReport {
@@ -48,14 +47,15 @@ export function lagReport(history: AppHistory): LagReport {
 }
 
 /** The check limits only the lag outside faults, which alone would pass for the longest of the run. */
-function summaryOf(outsideNs: number, records: AppHistory["records"]): Phrase {
+function summaryOf(outsideNs: number, records: AppHistory["records"]): string {
   const longestNs = recordsOfKind(records, "lag-measured")
     .flatMap(({ lags }) => lags)
     .reduce((longest, lag) => Math.max(longest, lengthNs(lag)), 0);
-  const stored = outsideNs === 0 ? "" : `, longest lag ${formatRoughDuration(outsideNs)}`;
-  if (longestNs === outsideNs) return { stored, shown: stored };
+  if (longestNs === 0) return "";
+  const longest = `, longest lag ${formatRoughDuration(longestNs)}`;
+  if (longestNs === outsideNs) return longest;
   const outside = outsideNs === 0 ? "none" : formatRoughDuration(outsideNs);
-  return { stored, shown: `, longest lag ${formatRoughDuration(longestNs)} (${outside} outside faults)` };
+  return `${longest} (${outside} outside faults)`;
 }
 
 /** The parts of an instance's lags in which no fault affected it or its members. */

@@ -5,7 +5,6 @@ import type { CheckKind } from "../../checks/kind.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { formatRoughDuration, plural } from "../../model/format.ts";
 import type { Finding } from "../../model/verdict.ts";
-import { phrase } from "../../model/wording.ts";
 import { faultTimes } from "../metrics/holds.ts";
 import { instanceNames } from "../model/app.ts";
 import { type AppRecordOf, recordsOfKind, type View, type ViewDifference } from "../model/checks.ts";
@@ -38,9 +37,7 @@ export const APP_VIEW: CheckKind = appCheck({
     const keys = Math.max(0, ...compared.map((record) => record.keys));
     const lag = lagReport(history);
     return {
-      summary: phrase(
-        (wording) => `${plural(compared.length, "view")} compared with ${plural(keys, "key")}${lag.summary[wording]}`,
-      ),
+      summary: `${plural(compared.length, "view")} compared with ${plural(keys, "key")}${lag.summary}`,
       checked: compared.length,
       findings: [...findings, ...lag.findings],
       // A stale view also lags, which adds nothing.

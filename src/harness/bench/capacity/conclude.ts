@@ -8,10 +8,8 @@ import type { DoubtCause } from "../../model/doubts.ts";
 import type { StopSignal } from "../../model/events.ts";
 import { formatRate } from "../../model/format.ts";
 import { decideOutcome, type Evidence, headlineOf, interruptEvidence } from "../../model/outcome.ts";
-import { PHRASES } from "../../model/released.ts";
 import { roundTripWarning } from "../../model/round-trip-warning.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
-import { inWording, type Phrase, phrase, worded } from "../../model/wording.ts";
 import { mergeEvidence } from "../../policy/series.ts";
 import { waive } from "../../policy/waivers.ts";
 import { measuredText } from "../../report/text/threshold.ts";
@@ -30,7 +28,7 @@ const STEAL_SHARE_MAX = 0.02;
 export function conclude(
   all: readonly Searched[],
   signal: StopSignal | null,
-): Pick<CapacityResult, "outcome" | "headline" | "shown" | "searches"> {
+): Pick<CapacityResult, "outcome" | "headline" | "searches"> {
   const searches = all.map(capacityOf);
   const evidence = all.flatMap((searched, i) => [
     ...(searched.failures.length > 0 ? searched.failures : evidenceOfSearch(searches[i] as Capacity, searched)),
@@ -45,7 +43,7 @@ export function conclude(
   ]);
   return {
     outcome,
-    ...worded((wording) => ({ headline: headlineOf(outcome, passText(searches), wording) })),
+    headline: headlineOf(outcome, passText(searches)),
     searches,
   };
 }
@@ -140,12 +138,8 @@ function evidenceOfSearch(capacity: Capacity, { design: { range }, remarks }: Se
   const requirements = held.thresholds.filter(isRequirement).map((one) => evidenceOfRequirement(one, capacity));
   const text = capacityText(capacity);
   const unchecked = (index: number, lead = ""): Evidence => {
-    const step = steps[index];
-    const texts = worded((wording) => {
-      const doubt = step && inWording(step, wording).checksReason;
-      return { summary: `${subject}: ${text}; ${lead}${doubt ?? stopped}` };
-    });
-    return { subject, kind: "inconclusive", cause: causeAt(index), ...texts };
+    const summary = `${subject}: ${text}; ${lead}${steps[index]?.checksReason ?? stopped}`;
+    return { subject, kind: "inconclusive", cause: causeAt(index), summary };
   };
   if (held.checks !== "PASS") return [...requirements, unchecked(steps.indexOf(held))];
   if (limitedBy !== "max-rate" && beyond === null) {
@@ -178,12 +172,11 @@ function warningsOf(searches: readonly Capacity[]): readonly Evidence[] {
     subject: string,
     asCaveat: CaveatName,
     applies: (one: Capacity) => boolean,
-    text: string | Phrase,
+    text: string,
   ): Evidence[] => {
     const names = searches.filter((one) => one.rate !== null && applies(one)).map(searchName);
     const which = names.length > 3 ? `${names.length} of ${searches.length} searches` : names.join("; ");
-    const texts = worded((wording) => ({ summary: `${typeof text === "string" ? text : text[wording]} (${which})` }));
-    return names.length === 0 ? [] : [{ subject, kind: "warning", ...texts, asCaveat }];
+    return names.length === 0 ? [] : [{ subject, kind: "warning", summary: `${text} (${which})`, asCaveat }];
   };
   return [
     ...warning(
@@ -208,9 +201,7 @@ function warningsOf(searches: readonly Capacity[]): readonly Evidence[] {
       "noisy",
       "steps-disagree",
       ({ overlap }) => overlap !== null && overlap.to / overlap.from > OVERLAP_MAX,
-      phrase(
-        (wording) => `${PHRASES.stepsDisagree[wording]}: a step missed at a rate more than 10 % below one that held`,
-      ),
+      "The steps disagree: a step missed at a rate more than 10 % below one that held",
     ),
     ...warning(
       "not confirmed",

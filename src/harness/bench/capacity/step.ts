@@ -6,7 +6,6 @@ import type { Phase, Plan } from "../../model/plan.ts";
 import type { LatencySummary, Samples } from "../../model/samples.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import type { Verdict } from "../../model/verdict.ts";
-import { inWording, worded } from "../../model/wording.ts";
 import { measuredText } from "../../report/text/threshold.ts";
 import { median } from "../../stats/median.ts";
 import { isRequirement, OVERLOAD_THRESHOLD } from "./design.ts";
@@ -69,7 +68,7 @@ export function stepOf(rate: number, plan: Plan, { samples, verdict, resources }
     thresholds,
     resources,
     checks,
-    ...worded((wording) => ({ checksReason: problem === undefined ? null : inWording(problem, wording).summary })),
+    checksReason: problem === undefined ? null : problem.summary,
     run: samples.run,
   };
 }

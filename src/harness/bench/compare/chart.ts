@@ -3,7 +3,7 @@
 import { capitalize } from "../../model/format.ts";
 import type { Chart } from "../../report/document/chart.ts";
 import { metricWords } from "../../report/text/metric-change.ts";
-import { intervalText, limitText, shownInterval, signed } from "../../report/text/paired-change.ts";
+import { intervalText, limitIntervalText, limitText, signed } from "../../report/text/paired-change.ts";
 import type { LimitResult, Pair } from "./comparison.ts";
 import { proofText } from "./text.ts";
 
@@ -28,7 +28,7 @@ export function limitChart(change: LimitResult, pairs: readonly Pair[]): Chart {
   ];
   const interval = low === null || high === null ? [] : [{ x: low, x2: high, text: intervalText(change) }];
   const restsOnInterval = !change.large && limit.factor === undefined && (low ?? high) !== null;
-  const proof = restsOnInterval ? `interval: ${shownInterval(change)}` : proofText(change);
+  const proof = restsOnInterval ? `interval: ${limitIntervalText(change)}` : proofText(change);
   return {
     title: `${capitalize(metricWords(figure))}: ${signed(median)}`,
     caption: `Each dot is a pair of runs. ${capitalize(proof)}.`,

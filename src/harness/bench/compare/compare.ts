@@ -10,7 +10,6 @@ import type { Metric, MetricUnit } from "../../model/metric.ts";
 import { type Evidence, interruptEvidence, isFailure, ofPreviousBuild } from "../../model/outcome.ts";
 import { hasRaceDetector, type Plan } from "../../model/plan.ts";
 import { plannedPath } from "../../model/proxies.ts";
-import { pairFields } from "../../model/released.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import { mergeEvidence, type SeriesRun } from "../../policy/series.ts";
 import { isSurelyWorse } from "../../report/text/paired-headline.ts";
@@ -202,7 +201,7 @@ class ComparisonRunner {
     const ofA = this.#metrics(a);
     const ofB = this.#metrics(b);
     const qualifiers = qualifiersOf([...ofA, ...ofB], hadUnlikeLeaders(a.observed, b.observed));
-    this.#pairs.push({ first, seed, a: valuesOf(ofA), b: valuesOf(ofB), ...pairFields(qualifiers) });
+    this.#pairs.push({ first, seed, a: valuesOf(ofA), b: valuesOf(ofB), qualifiers });
     this.#thresholdRuns.push(evaluatePairedThresholds(thresholds, b, this.#options.phase));
     this.#networks.a.push(a.samples.environment);
     this.#networks.b.push(b.samples.environment);

@@ -43,8 +43,6 @@ export interface Pair {
   readonly floors?: Measured;
   /** The qualifiers of each metric that has any in either run. Absent up to 0.5.0. */
   readonly qualifiers?: Readonly<Record<string, readonly ValueQualifier[]>>;
-  /** `qualifiers` as one text for each metric. Absent in the results of releases up to 4da1c54c. */
-  readonly caveats?: Readonly<Record<string, string>>;
 }
 
 export type Decision = "pass" | "fail" | "inconclusive";
@@ -85,8 +83,6 @@ export interface SafetyResult {
    */
   readonly verdict: "kept" | "broken" | "unknown";
   readonly headline: string;
-  /** The headline to display in place of the stored one; see model/wording.ts. */
-  readonly shown?: { readonly headline?: string };
   /** The folder of the build's safety run, or null if there was none. */
   readonly run: string | null;
   /** The share of sequential puts with a disk flush before their response. It must be 1. Null if it is unknown. */
@@ -148,8 +144,6 @@ export interface Comparison {
   readonly thresholds: readonly ThresholdResult[];
   readonly outcome: Outcome;
   readonly headline: string;
-  /** The headline to display in place of the stored one; see model/wording.ts. */
-  readonly shown?: { readonly headline?: string };
   /** The exit code of `outcome`. */
   readonly exitCode: number;
   readonly interrupted: boolean;

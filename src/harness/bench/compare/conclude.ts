@@ -3,11 +3,9 @@
 import { evaluateOverRuns } from "../../metrics/thresholds.ts";
 import { plural } from "../../model/format.ts";
 import { type MetricUnit, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
-import { decideOutcome, type Evidence, headlineOf, type Outcome, statusOf } from "../../model/outcome.ts";
-import { doubtPrefix, rephrased } from "../../model/released.ts";
+import { decideOutcome, type Evidence, headlineOf, type Outcome, statusOf, withSuffix } from "../../model/outcome.ts";
 import { limitSubject } from "../../model/suite-run.ts";
 import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
-import { amended, worded } from "../../model/wording.ts";
 import { evaluateSeries, type SeriesRun } from "../../policy/series.ts";
 import { waive } from "../../policy/waivers.ts";
 import { metricWords } from "../../report/text/metric-change.ts";
@@ -18,7 +16,7 @@ import { changeOf, evaluateLimits, failsEarly, UNTESTED_TAILS } from "./changes.
 import type { Change, Comparison, Limit, LimitResult, Pair } from "./comparison.ts";
 import { changeRecord } from "./record.ts";
 import { safetySubject } from "./safety.ts";
-import { changeText, neededText, regressionText, storedChangeText, storedPercent } from "./text.ts";
+import { changeText } from "./text.ts";
 import { compareErrorRates, compareHitRates, compareListRates, WORK_SUBJECT } from "./work.ts";
 
 export interface ComparisonFindings {
@@ -45,7 +43,7 @@ export interface ComparisonFindings {
   readonly pairsMs: number;
 }
 
-type Conclusion = Pick<Comparison, "judged" | "others" | "thresholds" | "outcome" | "headline" | "shown" | "exitCode">;
+type Conclusion = Pick<Comparison, "judged" | "others" | "thresholds" | "outcome" | "headline" | "exitCode">;
 
 /** The subject that is reported as missing if no pair was measured. */
 const PERFORMANCE_SUBJECT = "performance";
@@ -56,10 +54,7 @@ export function conclude(findings: ComparisonFindings): Conclusion {
   const { names, phase, pairs, units, limits } = findings;
   const safety = names.map(safetySubject);
   const discarded = evaluateSeries("replaced-runs", findings.discarded).runs.flatMap(({ evidence }) => evidence);
-  const ofRuns = [
-    ...findings.evidence,
-    ...discarded.map((doubt) => amended(doubt, ({ summary }) => ({ summary: `${summary} (the pair was discarded)` }))),
-  ];
+  const ofRuns = [...findings.evidence, ...discarded.map((doubt) => withSuffix(doubt, " (the pair was discarded)"))];
   if (pairs.length === 0) {
     const outcome = decideOutcome([...safety, PERFORMANCE_SUBJECT], ofRuns);
     return { judged: [], others: [], thresholds: [], ...withHeadline(outcome, [], names) };
@@ -82,7 +77,7 @@ export function conclude(findings: ComparisonFindings): Conclusion {
       ),
       ...compareHitRates(pairs, phase, names),
       ...compareListRates(pairs, phase, names),
-      ...judged.map((one) => changeEvidence(one, names)),
+      ...judged.map(changeEvidence),
       ...concluded.map(({ evidence }) => evidence),
       ...thresholds.flatMap(({ verdict }, i) => (verdict === "met" ? undecidedRuns(resultsOf(i)) : [])),
     ],
@@ -102,51 +97,33 @@ export function isDecided(findings: ComparisonFindings, isLook: boolean): boolea
   return !work.includes("INCONCLUSIVE") && !judged.some(isOpen);
 }
 
-function changeEvidence(change: LimitResult, [a, b]: ComparisonFindings["names"]): Evidence {
+function changeEvidence(change: LimitResult): Evidence {
   const subject = limitSubject(change.limit);
-  const size = { stored: storedChangeText(change), shown: changeText(change) };
-  if (change.decision === "pass") return { subject, kind: "pass", ...rephrased(size, (text) => text) };
-  if (change.decision === "fail")
-    return {
-      subject,
-      kind: "regression",
-      ...rephrased(size, (text, wording) => `${wording === "stored" ? regressionText(a, b) : "Regression"}: ${text}`),
-    };
-  const needed = change.pairs === 0 ? "" : neededText(change);
-  const remedy = needed === "" ? "" : `: ${needed} would decide it`;
-  const texts = rephrased(size, (text, wording) => doubtPrefix(wording) + text + (wording === "stored" ? remedy : ""));
-  const doubt: Evidence = { subject, kind: "inconclusive", cause: "too-few-samples", ...texts };
+  const summary = changeText(change);
+  if (change.decision === "pass") return { subject, kind: "pass", summary };
+  if (change.decision === "fail") return { subject, kind: "regression", summary: `Regression: ${summary}` };
+  const doubt: Evidence = { subject, kind: "inconclusive", cause: "too-few-samples", summary };
   return change.limit.required ? doubt : waive("ungated-metric", doubt);
 }
 
-/** Scripts rely on the stored headline, which lists all changes. The shown one names the one that matters most. */
+/** The headline names the change that matters most. */
 function withHeadline(
   outcome: Outcome,
   judged: readonly LimitResult[],
-  [a, b]: ComparisonFindings["names"],
-): Pick<Conclusion, "outcome" | "headline" | "shown" | "exitCode"> {
-  const having = (decision: LimitResult["decision"]): readonly LimitResult[] =>
-    judged.filter((one) => one.decision === decision);
-  const failed = having("fail");
-  const undecided = having("inconclusive").map(({ figure }) => figure);
-  const passed = passedTexts(having("pass"));
-  const ifPassed = `No regression in ${b} against ${a}: ${passed.join(", ")}${undecided.length === 0 ? "" : `; inconclusive: ${undecided.join(", ")}`}`;
+  names: ComparisonFindings["names"],
+): Pick<Conclusion, "outcome" | "headline" | "exitCode"> {
   // Checks that did not run because of a failure are not listed as further causes.
   const causes = outcome.reasons.filter(({ kind }) => statusOf(kind) === outcome.status);
-  const stored = failed.some(({ limit }) => limitSubject(limit) === causes[0]?.subject)
-    ? `${regressionText(a, b)}: ${failed.map(storedChangeText).join(", ")}`
-    : headlineOf({ ...outcome, reasons: causes }, ifPassed, "stored");
   const changes = judged.map(changeRecord);
   const lead = leadingChange(changes, causes);
-  const shown =
+  const headline =
     lead === undefined
-      ? headlineOf({ ...outcome, reasons: causes }, shownPass(judged, [a, b]), "shown")
-      : pairedHeadline(lead, changes, [a, b]);
-  const headlines = { stored, shown };
-  return { outcome, ...worded((wording) => ({ headline: headlines[wording] })), exitCode: outcome.exitCode };
+      ? headlineOf({ ...outcome, reasons: causes }, passText(judged, names))
+      : pairedHeadline(lead, changes, names);
+  return { outcome, headline, exitCode: outcome.exitCode };
 }
 
-function shownPass(judged: readonly LimitResult[], [a, b]: ComparisonFindings["names"]): string {
+function passText(judged: readonly LimitResult[], [a, b]: ComparisonFindings["names"]): string {
   // A metric can have both a percentage and a factor.
   const passed = new Set(judged.filter(({ decision }) => decision === "pass").map(({ figure }) => figure));
   const within = plural(passed.size, "metric is within its limit", "metrics are within their limits");
@@ -170,15 +147,6 @@ function shownPass(judged: readonly LimitResult[], [a, b]: ComparisonFindings["n
   return `No regression in ${b} against ${a}: ${within}${rest}`;
 }
 
-/** Lists the percentage limits that passed. Factor limits are only counted, because a gate has a dozen of them. */
-function passedTexts(passed: readonly LimitResult[]): readonly string[] {
-  const percentages = passed.filter(({ limit }) => limit.factor === undefined);
-  const texts = percentages.map(({ figure, median }) => `${figure} ${storedPercent(median)}`);
-  const factors = passed.length - percentages.length;
-  if (factors === 0) return texts;
-  return [...texts, plural(factors, "metric within its factor", "metrics within their factors")];
-}
-
 function othersOf({ pairs, units, limits }: ComparisonFindings): readonly Change[] {
   return [...units].flatMap(([figure, unit]): Change[] => {
     // Skip throughput, which is the fixed rate for both builds, and whole-run metrics, which repeat the only phase.
@@ -195,9 +163,7 @@ function undecidedRuns(runs: readonly ThresholdResult[]): readonly Evidence[] {
   const undecided = runs.filter(({ verdict }) => verdict === "inconclusive");
   const [first] = undecided;
   if (first === undefined) return [];
-  const doubt = amended(thresholdEvidence(first), ({ summary }) => ({
-    summary: `${summary} (in ${undecided.length} of ${runs.length} runs)`,
-  }));
+  const doubt = withSuffix(thresholdEvidence(first), ` (in ${undecided.length} of ${runs.length} runs)`);
   return evaluateSeries("unlucky-seeds", [
     { evidence: [doubt], times: undecided.length },
     { evidence: [], times: runs.length - undecided.length },

@@ -5,7 +5,6 @@ import type { StopSignal } from "../../model/events.ts";
 import { formatDuration, NO_VALUE } from "../../model/format.ts";
 import { decideOutcome, headlineOf, interruptEvidence } from "../../model/outcome.ts";
 import { THRESHOLD_STATUS } from "../../model/threshold.ts";
-import { asShown } from "../../model/wording.ts";
 import { costBlocks, profileBlocks } from "../../report/difference/blocks.ts";
 import { FLAME_STYLE } from "../../report/difference/flame.ts";
 import {
@@ -90,7 +89,7 @@ export function comparisonDocument(comparison: Comparison, bisect?: string): Res
   return {
     name: run,
     outcome,
-    headline: asShown(comparison).headline,
+    headline: comparison.headline,
     command,
     targets: [comparison.a.target, comparison.b.target],
     json: diagnosis === undefined ? comparison : { ...comparison, diagnosis: diagnosisJson(diagnosis) },
@@ -172,7 +171,7 @@ function buildFacts(build: Build): Block {
   const link = promises.run === null ? {} : { link: `../${promises.run}/report.html` };
   return {
     facts: [
-      ["safety run", { text: asShown(promises).headline, ...link }],
+      ["safety run", { text: promises.headline, ...link }],
       ["syncs", syncText(build)],
     ],
   };
@@ -215,7 +214,6 @@ export function calibrationDocument(calibration: Calibration, interruptedBy: Sto
     headline: headlineOf(
       outcome,
       `On this host, the smallest usable limit on CPU per request is ${percent(smallestLimit)}`,
-      "shown",
     ),
     proof: [{ facts }],
     ...(outcome.status === "PASS" && {

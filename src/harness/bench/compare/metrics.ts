@@ -5,7 +5,7 @@ import { metricOf, metricsOf, withTimeouts } from "../../metrics/metrics.ts";
 import { evaluateRunThresholds, readThresholds } from "../../metrics/thresholds.ts";
 import type { Metric } from "../../model/metric.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
-import { metricFields } from "../../model/released.ts";
+import { metricFields } from "../../model/qualifier-texts.ts";
 import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
 import type { BenchResult } from "./bench.ts";
 import { capacityMetric, comparedMetrics, comparedName } from "./limits.ts";

@@ -1,8 +1,7 @@
 /** The safety run: a build must pass the consistency and liveness checks under a fault before its speed counts. */
 
-import { type Evidence, evidenceOfPart } from "../../model/outcome.ts";
+import { type Evidence, evidenceOfPart, withSuffix } from "../../model/outcome.ts";
 import type { Verdict } from "../../model/verdict.ts";
-import { amended } from "../../model/wording.ts";
 import { evaluateSeries } from "../../policy/series.ts";
 import { detailedOutcome } from "../../report/ci/run-result.ts";
 import { knownBugLines } from "../../report/run/verdict-head.ts";
@@ -47,7 +46,7 @@ export async function runSafety(
     if (number === ATTEMPTS_MAX || !mayRepeat(verdict) || !replaced.isConclusive)
       return { verdict, evidence: [...earlier, ...evidence] };
     for (const found of replaced.runs.flatMap((run) => run.evidence))
-      earlier.push(amended(found, ({ summary }) => ({ summary: `${summary} (the run was repeated)` })));
+      earlier.push(withSuffix(found, " (the run was repeated)"));
   }
 }
 
@@ -60,8 +59,8 @@ function mayRepeat({ outcome, silentPhases = [] }: Verdict): boolean {
 }
 
 /** The safety run's result as comparison.json records it. */
-export function safetyResultOf({ outcome, headline, shown, run }: Verdict, flushed: number | null): SafetyResult {
+export function safetyResultOf({ outcome, headline, run }: Verdict, flushed: number | null): SafetyResult {
   const isBroken = outcome.reasons.some(({ kind }) => kind === "violation");
   const verdict = outcome.status === "PASS" ? "kept" : isBroken ? "broken" : "unknown";
-  return { run, flushed, headline, ...(shown && { shown }), verdict };
+  return { run, flushed, headline, verdict };
 }

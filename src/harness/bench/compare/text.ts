@@ -4,12 +4,11 @@ import { groupBy } from "../../../base/group-by.ts";
 import { buildText, labelWithOrigin } from "../../model/build.ts";
 import { type Caveat, inComparison } from "../../model/caveats.ts";
 import { formatMetric, plural } from "../../model/format.ts";
-import { shownQualifierText } from "../../model/released.ts";
-import type { Wording } from "../../model/wording.ts";
+import { qualifierText } from "../../model/qualifier-texts.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
 import { valueCaveats } from "../../report/text/caveats.ts";
 import { metricWords } from "../../report/text/metric-change.ts";
-import { intervalText, limitText, shownInterval, signed } from "../../report/text/paired-change.ts";
+import { limitIntervalText, limitText, signed } from "../../report/text/paired-change.ts";
 import { buildNames } from "../../report/text/paired-headline.ts";
 import { LARGE } from "./changes.ts";
 import type { Build, Change, Comparison, LimitResult, Pair } from "./comparison.ts";
@@ -29,12 +28,11 @@ export function buildTexts({ a, b, label }: Pick<Comparison, "a" | "b" | "label"
 }
 
 /** What a limit's decision rests on: the confidence interval, or the pairs in which B is several times worse. */
-export function proofText(change: LimitResult, wording: Wording = "shown"): string {
+export function proofText(change: LimitResult): string {
   const { large, limit, pairs, pairsBeyond } = change;
   const worse = `over ${limit.factor ?? LARGE.factor} times worse`;
   if (large) return `${worse} in all ${pairs} pairs`;
-  if (pairsBeyond === undefined)
-    return wording === "stored" ? intervalText(change, storedPercent) : shownInterval(change);
+  if (pairsBeyond === undefined) return limitIntervalText(change);
   return `${worse} in ${pairsBeyond} of ${plural(pairs, "pair")} with enough samples`;
 }
 
@@ -43,29 +41,6 @@ export function changeText(change: LimitResult): string {
   const { figure, median, pairs, limit } = change;
   if (pairs === 0) return `${figure} was not measured, or has too few samples`;
   return `${metricWords(figure)} ${signed(median)} (${proofText(change)}, limit ${limitText(limit)})`;
-}
-
-/** `signed` as JSON has it, where even a large change is a percentage. */
-export function storedPercent(share: number): string {
-  return `${share < 0 ? "-" : "+"}${Math.abs(share * 100).toFixed(1)} %`;
-}
-
-/** `changeText` as JSON has it: "request.steady.cpu +10.2 % (+8.1 to +12.4 %, limit +5 %)". */
-export function storedChangeText(change: LimitResult): string {
-  const { figure, median, pairs, limit } = change;
-  if (pairs === 0) return changeText(change);
-  return `${figure} ${storedPercent(median)} (${proofText(change, "stored")}, limit ${limitText(limit)})`;
-}
-
-export function regressionText(a: string, b: string): string {
-  return `Regression in ${b} against ${a}`;
-}
-
-/** How many more pairs would decide the limit, as JSON says it. Empty if it is decided, or has a factor. */
-export function neededText({ decision, limit, pairsNeeded }: LimitResult): string {
-  if (decision !== "inconclusive" || limit.factor !== undefined) return "";
-  if (pairsNeeded === null) return "more pairs";
-  return pairsNeeded > 1000 ? "more than 1,000 more pairs" : `about ${pairsNeeded} more pairs`;
 }
 
 export function valuesText({ a, b, unit }: Change): readonly [string, string] {
@@ -81,7 +56,7 @@ export function syncText({ promises: { flushed } }: Build): string {
 export function pairCaveats(changes: readonly Pick<Change, "figure">[], pairs: readonly Pair[]): readonly Caveat[] {
   const values = changes.flatMap(({ figure }) => {
     const all = pairs.flatMap((pair) => pair.qualifiers?.[figure] ?? []);
-    return [...groupBy(all, shownQualifierText).values()].map((qualifiers) => ({
+    return [...groupBy(all, qualifierText).values()].map((qualifiers) => ({
       name: `${figure} (${qualifiers.length} of ${pairs.length} pairs)`,
       qualifiers,
     }));

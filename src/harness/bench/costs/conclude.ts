@@ -124,7 +124,7 @@ export function concludeCosts(
   const ifPassed = `No regression in ${b} against ${a}: ${plural(measured.size, "case is within its limits", "cases are within their limits")}`;
   const headline =
     decisive === undefined
-      ? headlineOf(outcome, ifPassed, "stored")
+      ? headlineOf(outcome, ifPassed)
       : pairedHeadline(costRecord(decisive), exceeded.map(costRecord), [a, b]);
   return { judged, outcome, headline, exitCode: outcome.exitCode };
 }

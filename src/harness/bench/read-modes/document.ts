@@ -9,7 +9,6 @@ import { roundTripText } from "../../model/delays.ts";
 import { formatCount, formatDuration, NO_VALUE, plural } from "../../model/format.ts";
 import { headlineOf } from "../../model/outcome.ts";
 import { roundTripWarning } from "../../model/round-trip-warning.ts";
-import { asShown } from "../../model/wording.ts";
 import type { Chart } from "../../report/document/chart.ts";
 import {
   type Block,
@@ -106,9 +105,7 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
   return {
     name: "bench read-modes",
     outcome,
-    ...(hasPassed
-      ? answerHead(first, others.length > 0, fallback)
-      : { headline: headlineOf(outcome, checked, "shown") }),
+    ...(hasPassed ? answerHead(first, others.length > 0, fallback) : { headline: headlineOf(outcome, checked) }),
     caveats: clusters.flatMap((cluster) => caveatsOf(cluster, answering.includes(cluster) && !isDisturbed(cluster))),
     measuresAvailability: true,
     warnings: answering.flatMap(roundTripWarnings),
@@ -181,12 +178,10 @@ function runTable(runs: ReadModesResult["runs"], folder: string): Block {
       { title: "run", kind: "name" },
       { title: "verdict", kind: "text" },
     ],
-    rows: runs
-      .map(asShown)
-      .map(({ subject, said, report }) => [
-        subject,
-        report === null ? said : { text: said, link: relative(folder, report) },
-      ]),
+    rows: runs.map(({ subject, said, report }) => [
+      subject,
+      report === null ? said : { text: said, link: relative(folder, report) },
+    ]),
   };
 }
 

@@ -9,7 +9,6 @@ import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from ".
 import type { NetworkPath } from "../../model/proxies.ts";
 import type { NamedIntervalSummary } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
-import { inWording, worded } from "../../model/wording.ts";
 import { MARK_LEGEND } from "../../report/text/indicative.ts";
 import { type Limit, limitsIn } from "../../report/text/limit.ts";
 import type { Progress } from "../../run/hooks.ts";
@@ -30,8 +29,6 @@ interface RunOutcome extends Cluster {
   readonly exitCode: number;
   /** The verdict's headline, or the error if there is no verdict. */
   readonly said: string;
-  /** What people are shown instead; see model/wording.ts. */
-  readonly shown?: { readonly said?: string };
   readonly report: string | null;
   /** The command line that repeats the run. Null if the run left no folder. */
   readonly command: string | null;
@@ -172,8 +169,7 @@ export async function measureReadModes(
 }
 
 function endingOf({ samples, verdict, reportPath }: RunResult): Omit<RunOutcome, keyof Cluster | "subject"> {
-  const texts = worded((wording) => ({ said: inWording(verdict, wording).headline }));
-  return { exitCode: verdict.exitCode, ...texts, report: reportPath, command: samples.command };
+  return { exitCode: verdict.exitCode, said: verdict.headline, report: reportPath, command: samples.command };
 }
 
 /**

@@ -75,7 +75,7 @@ export function varyDocument(plan: string, result: VaryResult, command: string):
   return {
     name: plan,
     outcome,
-    headline: headlineOf(outcome, answerText(result), "shown"),
+    headline: headlineOf(outcome, answerText(result)),
     ...(outcome.reasons.every(({ subject }) => subject === THRESHOLDS_SUBJECT) && { proof: proofOf(result) }),
     caveats: caveats.map(inComparison),
     next: stepsAfter(result),

@@ -8,8 +8,8 @@ import { readThresholds, unknownMetricText } from "../../metrics/thresholds.ts";
 import { type Metric, type MetricUnit, OPEN_LOOP, standardName, WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../model/operations.ts";
 import type { Plan } from "../../model/plan.ts";
-import type { ValueQualifier } from "../../model/qualifiers.ts";
-import { estimateFields, metricFields } from "../../model/released.ts";
+import { metricFields } from "../../model/qualifier-texts.ts";
+import { qualifiersField, type ValueQualifier } from "../../model/qualifiers.ts";
 import { PlanError } from "../../plan/error.ts";
 import type { RunResult } from "../../run/options.ts";
 import { meanMargin, welchPValue } from "../../stats/welch.ts";
@@ -34,8 +34,6 @@ export interface Estimate {
   readonly differsFrom: readonly number[];
   /** The distinct qualifiers of the values. Absent if there are none. */
   readonly qualifiers?: readonly ValueQualifier[];
-  /** The distinct texts in the values' `caveat`. */
-  readonly caveats?: readonly string[];
 }
 
 export interface MetricSummary extends Pick<Metric, "name" | "unit" | "better"> {
@@ -131,7 +129,7 @@ export function summarize(
     const samples = own.map((metrics) => metrics.map(({ value }) => value));
     const estimates = estimatesOf(samples, { name, unit }, ALPHA / measured.length).map((estimate, i) => {
       const ofValues = own[i]?.map(({ qualifiers = [] }) => qualifiers) ?? [];
-      return { ...estimate, ...estimateFields(ofValues) };
+      return { ...estimate, ...qualifiersField(ofValues.flat()) };
     });
     return { name, unit, better, estimates };
   });

@@ -5,7 +5,6 @@ import { preloadMs } from "../../model/data-set.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
-import { amended, asShown } from "../../model/wording.ts";
 import { PlanError } from "../../plan/error.ts";
 import { settingsOfCell } from "../../plan/grid.ts";
 import { type Limit, limitsOf } from "../../report/text/limit.ts";
@@ -101,7 +100,7 @@ export async function runRounds<One extends Variant>(
           result?.samples.command ?? null,
         ),
       });
-      const headline = result && asShown(result.verdict).headline;
+      const headline = result?.verdict.headline;
       context.progress.log(`${subject}: ${headline ?? end.error?.text}`);
     }
     longestMs = Math.max(longestMs, series.elapsedMs - startMs);
@@ -113,5 +112,5 @@ export async function runRounds<One extends Variant>(
 export function withoutThresholds({ verdict }: RunResult): Pick<RunResult, "verdict"> {
   const reasons = verdict.outcome.reasons.filter(({ source }) => source?.type !== "threshold");
   const headline = verdict.outcome.reasons.length === 0 ? verdict.headline : "Only thresholds were not met";
-  return { verdict: { ...amended(verdict, () => ({ headline })), outcome: { ...verdict.outcome, reasons } } };
+  return { verdict: { ...verdict, headline, outcome: { ...verdict.outcome, reasons } } };
 }

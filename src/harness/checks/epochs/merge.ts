@@ -40,8 +40,8 @@ export function mergeEpochs(merged: Checked | null, next: Checked): Checked {
 }
 
 function mergeResults(earlier: CheckResult, later: CheckResult): CheckResult {
-  const { verdict, cause, summary, shown } = severityOf(earlier) > severityOf(later) ? earlier : later;
-  const { cause: _cause, doubt: _doubt, unlisted: _unlisted, shown: _shown, ...newest } = later;
+  const { verdict, cause, summary } = severityOf(earlier) > severityOf(later) ? earlier : later;
+  const { cause: _cause, doubt: _doubt, unlisted: _unlisted, ...newest } = later;
   const warnings = later.warnings ?? earlier.warnings;
   const doubt = verdict === "invalid" ? doubtOfBoth(earlier, later) : undefined;
   return {
@@ -50,7 +50,6 @@ function mergeResults(earlier: CheckResult, later: CheckResult): CheckResult {
     ...(cause === undefined ? {} : { cause }),
     ...(doubt && { doubt }),
     summary,
-    ...(shown && { shown }),
     ...mergeFindings(earlier, later),
     ...(warnings === undefined ? {} : { warnings }),
     ...mergeTolerated([...(earlier.tolerated ?? []), ...(later.tolerated ?? [])]),

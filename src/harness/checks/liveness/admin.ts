@@ -35,19 +35,15 @@ export function checkAdminRequests(
       { what: event.method, sinceNs: wait.startNs, members: [event.member], errorClass: classifyError(event.reason) },
     ];
     if (other !== undefined) notes.push(evidence("warning", `Possibly because of ${other.name}, ${text}`));
-    else found.push({ ...failure(stuck, [text], excuse, wait), stuck: event.method });
+    else found.push(failure(stuck, [text], excuse, wait));
   }
   return { found, notes };
 }
 
 function corruptBackup(event: Extract<RunEvent, { kind: "backup-corrupt" }>): Evidence {
   const { atNs } = event;
-  const stuck = "Snapshot";
-  const outage = { what: stuck, sinceNs: atNs, members: [event.member] };
-  return {
-    ...failure([outage], [adminFailureText(event)], null, { startNs: atNs, endNs: atNs }),
-    stuck,
-  };
+  const outage = { what: "Snapshot", sinceNs: atNs, members: [event.member] };
+  return failure([outage], [adminFailureText(event)], null, { startNs: atNs, endNs: atNs });
 }
 
 /** Whether another fault that was active at the time can be why the request failed. */

@@ -192,7 +192,7 @@ export function checkRates({ excesses: [worst, ...rest], outages = [] }: Evaluat
   const others = rest.filter(({ isOfMember }) => !isOfMember || worst.isOfMember);
   const symptoms = [worst.text + worst.remark, ...others.map(({ text }) => text)];
   const stuck = [...outagesOf(worst), ...outages];
-  return [{ ...failure(stuck, symptoms, worst.isExcused ? stalls.excuse : null, worst.span), stuck: worst.shape }];
+  return [failure(stuck, symptoms, worst.isExcused ? stalls.excuse : null, worst.span)];
 }
 
 function shapeSumOf(rate: ErrorRate, { allowances, disruptions }: LimitContext): ShapeSum {

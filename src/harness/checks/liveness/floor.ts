@@ -267,7 +267,7 @@ export function checkFloor({ belowFloor }: FloorState, recoveryNs: number, stall
   const { startNs: sinceNs, members, reason } = worst;
   const stuck = [{ what: ALL_WRITES, sinceNs, members, errorClass: classifyError(reason) }];
   const excuse = verdict === "stalled" ? stalls.excuse : null;
-  return [{ ...failure(stuck, belowFloor.long.map(missText), excuse, worst), stuck: ALL_WRITES }];
+  return [failure(stuck, belowFloor.long.map(missText), excuse, worst)];
 }
 
 /** A warning of the long outages that neither the floor nor the evidence in `found` reports. */

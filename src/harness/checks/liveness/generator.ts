@@ -43,6 +43,6 @@ export function countDrops(
 export function checkGenerator({ first, count, areHalted }: Drops, stalls: Stalls): Evidence[] {
   if (first === null) return [];
   const symptom = `${plural(count, "request")} never sent, from ${seconds(first.startNs)} on (${first.reason})`;
-  if (areHalted) return [{ ...doubt(stalls.cause, symptom), ...excusedSummary(stalls.excuse, symptom) }];
+  if (areHalted) return [doubt(stalls.cause, excusedSummary(stalls.excuse, symptom))];
   return [doubt("generator-behind", `The load generator fell behind, so liveness is inconclusive: ${symptom}`)];
 }

@@ -10,11 +10,9 @@ import { type AccountEntry, isOfLoad, shapeLabel, WATCH_STREAM } from "../../mod
 import { type RunEvent, wasCutShort } from "../../model/events.ts";
 import { formatCount, plural } from "../../model/format.ts";
 import { pastAndFinalMembers } from "../../model/membership.ts";
-import type { Evidence } from "../../model/outcome.ts";
+import { type Evidence, withDetails } from "../../model/outcome.ts";
 import type { PlannedFault } from "../../model/plan.ts";
-import { PHRASES, rephrased } from "../../model/released.ts";
 import type { Starvation } from "../../model/samples.ts";
-import { amended, inWording } from "../../model/wording.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
 import { type Epoch, WHOLE_HISTORY } from "../epochs/epoch.ts";
 import { MemberClocks } from "../member-clocks.ts";
@@ -148,13 +146,11 @@ export function checkLiveness(
   const doubts = [...mostlyFailing(rates, stalls), ...unprovenFailover(coverage)];
   if (doubts.length > 0) return [...doubts, ...notes];
   const hasLoad = coverage.requests > 0 || state.classes.length > 0;
-  const summaryWith = (ifNoneChecked: string): string =>
-    passText(rates.shapes, events, [...disruptions.lostNs.keys()], ifNoneChecked);
+  const ifNoneChecked = hasLoad
+    ? "No measured request fell outside faults and their recovery time"
+    : "faultline sent no measured load of its own";
   return [
-    {
-      ...evidence("pass", summaryWith(PHRASES.noLoad.stored)),
-      ...(!hasLoad && rephrased(PHRASES.noLoad, summaryWith)),
-    },
+    evidence("pass", passText(rates.shapes, events, [...disruptions.lostNs.keys()], ifNoneChecked)),
     ...notes,
     ...(has("recovery-probed") ? [] : unchecked(state.classes, rates.shapes)),
   ];
@@ -243,11 +239,8 @@ function withProbe(inLoad: readonly Evidence[], inProbe: readonly Evidence[]): r
   const [failed] = inLoad;
   if (failed?.kind !== "liveness") return [...inLoad, ...inProbe];
   const outages = earliestOfEach([failed, ...inProbe].flatMap((found) => found.outages ?? []));
-  return [
-    amended({ ...failed, outages }, ({ details = [] }, wording) => ({
-      details: [...details, ...inProbe.map((found) => inWording(found, wording).summary)],
-    })),
-  ];
+  const symptoms = inProbe.map(({ summary }) => summary);
+  return [withDetails({ ...failed, outages }, symptoms)];
 }
 
 /** Counts the errors and delays that would fail the run if the plan did not provoke or allow them. */

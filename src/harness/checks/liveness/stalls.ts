@@ -1,12 +1,11 @@
 /** Decides which symptoms of a liveness failure the measured stalls of the host can explain. */
 import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
+import { HOST_STALLED } from "../../model/doubts.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { faultSpans } from "../../model/fault-spans.ts";
-import { PHRASES } from "../../model/released.ts";
 import type { Starvation } from "../../model/samples.ts";
 import { isContention, isHalt, starvationText } from "../../model/starvation.ts";
-import { worded } from "../../model/wording.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
 import { type Excuse, seconds } from "./texts.ts";
 
@@ -83,7 +82,7 @@ export class Stalls {
 function stalledHost(starvation: readonly Starvation[]): Excuse {
   // In a long run, the stalls behind an old excuse may no longer be among these.
   const how = starvation.length === 0 ? "earlier" : `(${starvationText(starvation)})`;
-  return { waiver: "stalled-host", ...worded((wording) => ({ fact: `${PHRASES.hostStalled[wording]} ${how}` })) };
+  return { waiver: "stalled-host", fact: `${HOST_STALLED} ${how}` };
 }
 
 function assumedTiming(recoveryNs: number): Excuse {

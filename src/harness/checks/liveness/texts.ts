@@ -4,7 +4,6 @@ import { assert } from "../../../base/assert.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import type { DoubtCause } from "../../model/doubts.ts";
 import type { Evidence, Outage, WaiverName } from "../../model/outcome.ts";
-import { inWording, worded } from "../../model/wording.ts";
 import { waive } from "../../policy/waivers.ts";
 import { earliestOfEach } from "./outages.ts";
 
@@ -24,16 +23,12 @@ export function doubt(cause: DoubtCause, summary: string): Evidence {
 export interface Excuse {
   readonly waiver: WaiverName;
   readonly fact: string;
-  readonly shown?: { readonly fact?: string };
 }
 
 /** The summary of an excused failure. It shows the symptom before a host stall, which may be a mere coincidence. */
-export function excusedSummary(excuse: Excuse, symptom: string): Pick<Evidence, "summary" | "shown"> {
-  return worded((wording) => {
-    const doubted = `${inWording(excuse, wording).fact}, so liveness is inconclusive`;
-    const isSymptomFirst = wording === "shown" && excuse.waiver === "stalled-host";
-    return { summary: isSymptomFirst ? `${symptom}. ${doubted}` : `${doubted}: ${symptom}` };
-  });
+export function excusedSummary(excuse: Excuse, symptom: string): string {
+  const doubted = `${excuse.fact}, so liveness is inconclusive`;
+  return excuse.waiver === "stalled-host" ? `${symptom}. ${doubted}` : `${doubted}: ${symptom}`;
 }
 
 /** Something that was stuck. By default, it has the text and the end of the main symptom. */
@@ -57,7 +52,7 @@ export function failure(
     details: details.slice(0, DETAILS_MAX),
     ...(span && { window: { startNs: span.startNs, endNs: span.endNs } }),
   };
-  if (excuse !== null) return waive(excuse.waiver, { ...found, ...excusedSummary(excuse, main) });
+  if (excuse !== null) return waive(excuse.waiver, { ...found, summary: excusedSummary(excuse, main) });
   assert(stuck.length > 0, "a liveness failure names what was stuck");
   const outages = stuck.map(
     ({ what, sinceNs, members, laterMembers, errorClass, untilNs = span?.endNs ?? sinceNs, text = main }) => ({

@@ -100,12 +100,8 @@ export function evaluateWaits(
   // A thousand late leases must not displace the only late handover.
   const firstOfDuty = [...groupBy(evaluated, ({ wait }) => wait.duty).values()].map(([earliest]) => earliest);
   const kept = evaluated.filter((one, i) => i < KEPT_MAX || firstOfDuty.includes(one));
-  const duties = evaluated.filter(({ part, fails }) => part && fails === first?.fails).map(({ wait }) => wait.duty);
-  const stuck = [...new Set(duties)].sort().join(" and ");
   return {
-    evidence: first?.part
-      ? [{ ...failure(outages, symptoms, first.fails ? null : stalls.excuse, first.part), stuck }]
-      : [],
+    evidence: first?.part ? [failure(outages, symptoms, first.fails ? null : stalls.excuse, first.part)] : [],
     whileOverloaded: evaluated
       .flatMap(({ wait }) => overduePart(wait, health) ?? [])
       .filter(({ startNs, endNs }) => overloaded.touches(startNs, endNs))

@@ -1,8 +1,7 @@
 /** An outcome as GitHub Actions annotations: workflow commands that the runner reads from a step's output. */
 import type { Evidence, Outcome } from "../../model/outcome.ts";
-import { asShown } from "../../model/wording.ts";
 import { trimDetails } from "../document/details.ts";
-import { shownSummary } from "../text/caveats.ts";
+import { qualifiedSummary } from "../text/caveats.ts";
 import { waivedLines } from "../text/policy.ts";
 
 /** Maximum number of annotations per level that GitHub shows for a step. */
@@ -16,9 +15,9 @@ export function annotationsOf(outcome: Outcome): readonly string[] {
   const { reasons, notes } = outcome;
   const lines = (level: "error" | "warning", evidence: readonly Evidence[]): readonly string[] =>
     evidence.slice(0, ANNOTATIONS_MAX).map((one) => {
-      const { details = [] } = asShown(one);
+      const { details = [] } = one;
       // An annotation has only a level, which does not tell a doubt from a failure.
-      const summary = (one.kind === "inconclusive" ? "Inconclusive: " : "") + shownSummary(one);
+      const summary = (one.kind === "inconclusive" ? "Inconclusive: " : "") + qualifiedSummary(one);
       return annotation(level, `faultline ${one.subject}`, [summary, ...trimDetails(details)].join("\n"));
     });
   const warnings = notes.filter(({ kind }) => kind !== "pass");

@@ -1,6 +1,7 @@
 /** An outcome as JUnit XML: one test case per subject. */
 import { type Evidence, evidenceOf, isNotable, type Outcome, statusOf } from "../../model/outcome.ts";
 import { type Html, html, raw } from "../document/html.ts";
+import { qualifiedSummary } from "../text/caveats.ts";
 import { causeNames } from "../text/policy.ts";
 
 interface JunitCase {
@@ -34,18 +35,19 @@ export function junitOf(name: string, outcome: Outcome): string {
 
 /** Builds the test case of one subject from its `evidence`, which must be sorted most severe first. */
 function caseOf(evidence: readonly Evidence[]): JunitCase {
-  const [{ subject, source, summary }] = evidence as [Evidence];
+  const [first] = evidence as [Evidence];
+  const { subject, source } = first;
   const isGrouped = source?.type === "check" || source?.type === "threshold";
-  const lines = evidence.flatMap((one, i) => [...(i === 0 ? [] : [one.summary]), ...(one.details ?? [])]);
+  const lines = evidence.flatMap((one, i) => [...(i === 0 ? [] : [qualifiedSummary(one)]), ...(one.details ?? [])]);
   const causes = [...new Set(evidence.flatMap(({ kind, cause }) => (kind === "inconclusive" ? (cause ?? []) : [])))];
   return {
     className: isGrouped ? `faultline.${source.type}s` : "faultline",
     name: isGrouped ? source.name : subject,
     seconds: evidence.reduce((sum, { durationMs = 0 }) => sum + durationMs, 0) / 1000,
     result: resultOf(evidence),
-    message: summary,
+    message: qualifiedSummary(first),
     details: [...new Set(lines), ...(causes.length === 0 ? [] : [causeNames(causes)])],
-    waived: evidence.filter(({ waived }) => waived !== undefined).map((note) => note.summary),
+    waived: evidence.filter(({ waived }) => waived !== undefined).map(qualifiedSummary),
   };
 }
 

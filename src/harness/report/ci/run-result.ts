@@ -6,7 +6,6 @@ import { OPERATIONS } from "../../model/operations.ts";
 import { type Evidence, mapEvidence, type Outcome, sourceName } from "../../model/outcome.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
-import { asShown } from "../../model/wording.ts";
 import type { ResultSection, TextBlock } from "../document/result.ts";
 import { isBroken } from "../run/caveats.ts";
 import { withSides } from "../run/intervals.ts";
@@ -45,7 +44,7 @@ export function metricsSections(samples: Samples, limit: string | null = null): 
   );
   const build = labelledBuildText(samples.environment);
   const columns = ["interval", "request", "ok/s", ...measures, "error rate"];
-  const target = `${asShown(samples.environment).target}, ${pathText(samples.environment)}${build === null ? "" : `, build ${build}`}`;
+  const target = `${samples.environment.target}, ${pathText(samples.environment)}${build === null ? "" : `, build ${build}`}`;
   return [
     { only: ["markdown"], blocks: [`${target}, run ${samples.run}`] },
     { title: "Metrics", only: ["markdown"], folded: true, blocks: [{ columns, rows }, ...legendFor(rows), limit] },

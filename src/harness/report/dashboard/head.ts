@@ -3,7 +3,6 @@
 import { clip, plural } from "../../model/format.ts";
 import { ABOUT_RUN, classified, decideOutcome, isFailure, kindOfExitCode, type Outcome } from "../../model/outcome.ts";
 import { leadingRun, runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
-import { asShown } from "../../model/wording.ts";
 import { nextStepsOf } from "../document/head.ts";
 import { type Html, html } from "../document/html.ts";
 import { headHtml } from "../document/page.ts";
@@ -59,9 +58,9 @@ export function leadOf(
     run.exitCode === outcome.exitCode &&
     (latest.outcome === undefined || runSubject(run) === reason.subject);
   const row = rows.find(({ runs }) => isCause(runs[0]));
-  if (row === undefined) return { sentence: asShown(reason).summary, next: nextStepsOf(outcome) };
+  if (row === undefined) return { sentence: reason.summary, next: nextStepsOf(outcome) };
   const run = row.runs[0] as SuiteEntry;
-  const sentence = `${row.label}: ${asShown(run).headline}`;
+  const sentence = `${row.label}: ${run.headline}`;
   // The exit code of an earlier release does not tell a crash from a missed threshold.
   const steps = latest.outcome === undefined ? [] : nextStepsOf(outcome);
   const previous = reason.kind === "regression" ? run.previous?.runs.at(-1) : undefined;

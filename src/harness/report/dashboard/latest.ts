@@ -2,9 +2,8 @@
 
 import { type Evidence, evidenceOf, statusOf } from "../../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
-import { asShown } from "../../model/wording.ts";
 import { type Html, html } from "../document/html.ts";
-import { caveatDetails, shownSummary } from "../text/caveats.ts";
+import { caveatDetails, qualifiedSummary } from "../text/caveats.ts";
 import { policyLines } from "../text/policy.ts";
 import { UNCHECKED_SUBJECT } from "../text/regression.ts";
 import { entryHeadline } from "../text/suite-answer.ts";
@@ -68,7 +67,7 @@ function notesOf({ outcome }: SuiteRun, findings: readonly Evidence[]): readonly
   const remarks = findings.filter((one) => one.kind === "warning" && !isActionable(one));
   return [
     ...(outcome === undefined ? [] : policyLines(outcome, { countsKnown: true }).details),
-    ...remarks.map((remark) => `${remark.subject}: ${shownSummary(remark)}`),
+    ...remarks.map((remark) => `${remark.subject}: ${qualifiedSummary(remark)}`),
   ];
 }
 
@@ -100,10 +99,10 @@ function warningCards(warnings: readonly Evidence[]): readonly Html[] {
 }
 
 function findingCard(finding: Evidence): Html {
-  const { subject, kind, details = [] } = asShown(finding);
+  const { subject, kind, details = [] } = finding;
   const word = kind === "warning" ? "Warning" : statusOf(kind);
   return html`<article class="run ${word === "FAIL" ? "failed" : "inconclusive"}"><h2>${word}: ${subject}</h2>
-<p>${shownSummary(finding)}</p>${details.length === 0 ? null : html`<pre>${details.join("\n")}</pre>`}</article>
+<p>${qualifiedSummary(finding)}</p>${details.length === 0 ? null : html`<pre>${details.join("\n")}</pre>`}</article>
 `;
 }
 

@@ -1,8 +1,7 @@
 /** The dashboard's list of all suite runs. */
 import { headlineOf, leadingReason } from "../../model/outcome.ts";
-import { qualifiedText } from "../../model/released.ts";
+import { qualifiedText } from "../../model/qualifier-texts.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
-import { asShown } from "../../model/wording.ts";
 import { type Html, html } from "../document/html.ts";
 import { entryHeadline, suiteAnswer } from "../text/suite-answer.ts";
 import { type ReportLinks, reportLink } from "./links.ts";
@@ -37,7 +36,7 @@ function suiteRunItem(suiteRun: SuiteRun, failed: readonly SuiteEntry[], hidden:
   const reasons =
     outcome === undefined
       ? suiteRun.headline
-      : qualifiedText(headlineOf(outcome, "", "shown"), leadingReason(outcome)?.qualifiers);
+      : qualifiedText(headlineOf(outcome, ""), leadingReason(outcome)?.qualifiers);
   const answer = suiteAnswer(suiteRun, []);
   const headline = answer?.headline ?? reasons;
   const isRepeatedBelow = failed.some(
@@ -53,12 +52,10 @@ ${suiteRun.exitCode === 0 || isRepeatedBelow ? null : html`<p>${headline}</p>`}$
 
 function retriedRuns({ runs }: SuiteRun, links: ReportLinks): Html | null {
   const items = runs.flatMap((run) =>
-    (run.superseded ?? [])
-      .map(asShown)
-      .map(
-        ({ seed, headline, report }) =>
-          html`<p>${runSubject(run)}, seed ${seed}: ${headline} ${reportLink({ report }, links)}</p>`,
-      ),
+    (run.superseded ?? []).map(
+      ({ seed, headline, report }) =>
+        html`<p>${runSubject(run)}, seed ${seed}: ${headline} ${reportLink({ report }, links)}</p>`,
+    ),
   );
   return items.length === 0
     ? null

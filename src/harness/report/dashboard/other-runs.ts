@@ -5,7 +5,6 @@ import { join, posix } from "node:path";
 import { labelledBuildText } from "../../model/build.ts";
 import { isSystemError } from "../../model/exit.ts";
 import { formatCount } from "../../model/format.ts";
-import { asShown } from "../../model/wording.ts";
 import { redact } from "../../secrets/known.ts";
 import { HUNT_FILES, readHuntSummary } from "../../stored/hunt-files.ts";
 import { addSecretsOfRun } from "../../stored/quoted-secrets.ts";
@@ -14,7 +13,7 @@ import { isUnfinished, RUN_FILES, readSamples, readVerdict } from "../../stored/
 import { statusBadge } from "../document/badge.ts";
 import { type Html, hrefOf, html } from "../document/html.ts";
 import { dataTable, folded, type Row } from "../document/table.ts";
-import { shownHeadline } from "../text/caveats.ts";
+import { qualifiedHeadline } from "../text/caveats.ts";
 import { startTimeOf } from "./text.ts";
 
 /** Only the newest are read. The name of a run folder starts with its date. */
@@ -105,13 +104,13 @@ function runRow(reportsDir: string, run: string): Row {
     addSecretsOfRun(folder);
     const verdict = redact(readVerdict(folder));
     const { outcome } = verdict;
-    const headline = shownHeadline(verdict, outcome.reasons);
+    const headline = qualifiedHeadline(verdict, outcome.reasons);
     const samples = readSamples(folder);
     const environment = redact(samples.environment);
     return [
       html`${name}<div class="soft">${startTimeOf(samples)}</div>`,
       html`${statusBadge(outcome.status)} ${headline}`,
-      html`${asShown(environment).target}<div class="soft">${labelledBuildText(environment)}</div>`,
+      html`${environment.target}<div class="soft">${labelledBuildText(environment)}</div>`,
     ];
   } catch (error) {
     return [name, whyUnreadable(error)];

@@ -108,7 +108,7 @@ export function pairedStanding(latest: SuiteRun, history: readonly SuiteRun[], n
   }));
   const chartsBySubject = new Map(trends.map((trend, i) => [seriesSubject(trend), charts[i]]));
   const shown = (one: OpenLimit): ShownLimit => ({
-    ...names.shorten({ subject: openLimitSubject(one), text: openLimitText(one, "shown") }),
+    ...names.shorten({ subject: openLimitSubject(one), text: openLimitText(one) }),
     chart: chartsBySubject.get(trendSubjectOf(one)),
   });
   const limits = open.map(shown);

@@ -2,7 +2,7 @@
 import { Successions } from "../../metrics/trends/successions.ts";
 import { isSameSource } from "../../model/build.ts";
 import { type SuiteEntry, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
-import { shownSummary } from "../text/caveats.ts";
+import { qualifiedSummary } from "../text/caveats.ts";
 import { dayOf } from "./text.ts";
 
 /** A suite's runs as columns, newest first, with a row for each plan and target. */
@@ -63,7 +63,7 @@ function rowsOf(suiteRuns: readonly SuiteRun[]): readonly RunRow[] {
 export function failureAgainstHistory(run: SuiteEntry, { outcome }: SuiteRun): string | null {
   if ((run.outcome !== "passed" && run.outcome !== "known") || run.part === "search") return null;
   const reason = outcome?.reasons.find(({ entry }) => entry?.plan === run.plan && entry.target === run.target);
-  return reason === undefined ? null : shownSummary(reason);
+  return reason === undefined ? null : qualifiedSummary(reason);
 }
 
 /**

@@ -16,8 +16,7 @@ import {
   type Status,
   statusOf,
 } from "../../model/outcome.ts";
-import { asShown } from "../../model/wording.ts";
-import { caveatDetails, caveatLine, shownSummary, valueCaveats } from "../text/caveats.ts";
+import { caveatDetails, caveatLine, qualifiedSummary, valueCaveats } from "../text/caveats.ts";
 import { holdsCommand } from "../text/pasted.ts";
 import { causesOf, itemized, policyLines } from "../text/policy.ts";
 import { distinctWarnings } from "../text/series-warnings.ts";
@@ -183,17 +182,17 @@ function warningsOf({ warnings = [] }: HeadSource, listed: readonly Evidence[]):
 
 function reasonOf(evidence: Evidence, sentence: string): Reason {
   const status = statusOf(evidence.kind);
-  const { summary, details = [] } = asShown(evidence);
+  const { summary, details = [] } = evidence;
   return {
     status,
-    text: sentence.includes(summary) ? null : withSubject(asShown(evidence), summary),
+    text: sentence.includes(summary) ? null : withSubject(evidence, summary),
     details: details.filter((line, i) => i < DETAILS_MAX || i === details.length - 1 || holdsCommand(line)),
   };
 }
 
 /** The summary as it is shown beside its status. It follows its subject, unless it mentions that subject. */
 export function evidenceText(evidence: Evidence): string {
-  return withSubject(asShown(evidence), shownSummary(evidence));
+  return withSubject(evidence, qualifiedSummary(evidence));
 }
 
 function withSubject({ subject, source, kind }: Evidence, summary: string): string {

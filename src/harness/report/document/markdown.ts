@@ -1,7 +1,6 @@
 /** Renders a result document as Markdown, for a pull request or a job summary. */
 
-import { asShown } from "../../model/wording.ts";
-import { shownSummary } from "../text/caveats.ts";
+import { qualifiedSummary } from "../text/caveats.ts";
 import { trimDetails } from "./details.ts";
 import { allEvidence, caveatSection, evidenceLabel, type Head, headOf, splitAtCode } from "./head.ts";
 import { html } from "./html.ts";
@@ -99,7 +98,7 @@ function evidenceSection(document: ResultDocument, { notes }: Head): ResultSecti
   const evidence = allEvidence(document);
   const rows = evidence
     .slice(0, ROWS_MAX)
-    .map((one) => [MARKS[evidenceLabel(one)], asShown(one).subject, shownSummary(one)]);
+    .map((one) => [MARKS[evidenceLabel(one)], one.subject, qualifiedSummary(one)]);
   const more = evidence.length > ROWS_MAX ? `and ${evidence.length - ROWS_MAX} more` : null;
   return { title: "Details", folded: true, blocks: [{ columns: ["", "subject", "result"], rows }, more, ...notes] };
 }

@@ -18,7 +18,7 @@ export interface ResultDocument {
   /** The name of the run, the suite or the command. It is also the JUnit test suite's. */
   readonly name: string;
   readonly outcome: Outcome;
-  /** One line that starts with the cause, in the wording `shown`. The status is prepended to it. */
+  /** One line that starts with the cause. The status is prepended to it. */
   readonly headline: string;
   /** Replaces PASS where it would mislead: after a search for a failure, or a benchmark that has no answer. */
   readonly success?: Success;

@@ -4,14 +4,13 @@ import { busyHost } from "../../metrics/indicative.ts";
 import { hasOpenLoop } from "../../metrics/method.ts";
 import { commitText, labelledBuildText } from "../../model/build.ts";
 import { formatDuration } from "../../model/format.ts";
-import { asShown } from "../../model/wording.ts";
 import { FLAME_STYLE } from "../difference/flame.ts";
 import { statusBadge } from "../document/badge.ts";
 import { reportPage } from "../document/frame.ts";
 import { type Html, html } from "../document/html.ts";
 import { stepHtml } from "../document/page.ts";
 import type { NextStep } from "../document/result.ts";
-import { shownHeadline } from "../text/caveats.ts";
+import { qualifiedHeadline } from "../text/caveats.ts";
 import { indicativeText } from "../text/indicative.ts";
 import { pathText } from "../text/method.ts";
 import { distributionCharts, timeCharts } from "./charts.ts";
@@ -102,8 +101,8 @@ function buildOf({ samples: { environment } }: PairedRun): string {
 
 function runCard({ letter, verdict, samples }: PairedRun): Html {
   const [build, indicative] = [labelledBuildText(samples.environment), indicativeText(samples)];
-  return html`<article class="run-${letter.toLowerCase()}"><h2>${letter}: ${asShown(samples.environment).target}</h2>
-<p>${statusBadge(verdict.outcome.status)} ${shownHeadline(verdict, verdict.outcome.reasons)}</p><p class="soft">${build === null ? "" : `Build ${build} · `}${samples.run}${indicative === null ? "" : `. Some latencies are ${indicative}`}</p></article>
+  return html`<article class="run-${letter.toLowerCase()}"><h2>${letter}: ${samples.environment.target}</h2>
+<p>${statusBadge(verdict.outcome.status)} ${qualifiedHeadline(verdict, verdict.outcome.reasons)}</p><p class="soft">${build === null ? "" : `Build ${build} · `}${samples.run}${indicative === null ? "" : `. Some latencies are ${indicative}`}</p></article>
 `;
 }
 

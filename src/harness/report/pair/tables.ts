@@ -4,10 +4,9 @@ import { CHECK_KINDS } from "../../checks/catalogue.ts";
 import { labelledBuildText } from "../../model/build.ts";
 import { coresText } from "../../model/cores.ts";
 import { formatDuration } from "../../model/format.ts";
-import { warningText } from "../../model/released.ts";
+import { warningText } from "../../model/qualifier-texts.ts";
 import type { MachineEnvironment } from "../../model/samples.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
-import { asShown } from "../../model/wording.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, type Row } from "../document/table.ts";
 import { badge, thresholdBadge } from "../run/sections.ts";
@@ -45,9 +44,7 @@ export function checksTable(pair: RunPair): Html {
     pair.flatMap(({ verdict }) => verdict.checks).find(({ check }) => check === name)?.label;
   const cell = ({ verdict }: PairedRun, name: string): Html => {
     const result = verdict.checks.find(({ check }) => check === name);
-    return result === undefined
-      ? dimmed("not run")
-      : html`<div>${badge(result.verdict)} ${asShown(result).summary}</div>`;
+    return result === undefined ? dimmed("not run") : html`<div>${badge(result.verdict)} ${result.summary}</div>`;
   };
   return sideBySide(
     "check",
@@ -61,7 +58,7 @@ export function checksTable(pair: RunPair): Html {
 /** Versions, host and command of both runs. Equal values are dimmed. */
 export function environmentTable(pair: RunPair): Html {
   const rows: readonly (readonly [string, (run: PairedRun) => string])[] = [
-    ["target", ({ samples }) => asShown(samples.environment).target],
+    ["target", ({ samples }) => samples.environment.target],
     ["build", ({ samples }) => labelledBuildText(samples.environment) ?? "not recorded"],
     ["faultline", ({ samples }) => samples.environment.faultlineVersion],
     ["started", ({ samples }) => samples.startedAt],

@@ -5,7 +5,6 @@ import { formatCount, formatDuration } from "../../model/format.ts";
 import { sourceName } from "../../model/outcome.ts";
 import { traitNotes, traitsOf } from "../../model/store-traits.ts";
 import type { CheckResult, Verdict } from "../../model/verdict.ts";
-import { asShown } from "../../model/wording.ts";
 import { evidenceLabel } from "../document/head.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable } from "../document/table.ts";
@@ -20,7 +19,7 @@ export function checksSection(verdict: Verdict, incidents: readonly Incident[]):
   );
   const rows = checks.map((check) => [
     html`${badge(check.verdict)} ${checkLabel(check)}`,
-    html`${asShown(check).summary} <span class="soft took">(${formatDuration(check.tookMs * 1e6)})</span>${notes(check, verdict, incidents)}`,
+    html`${check.summary} <span class="soft took">(${formatDuration(check.tookMs * 1e6)})</span>${notes(check, verdict, incidents)}`,
   ]);
   const unused = STORE_CHECKS.filter(({ name }) => !checks.some(({ check }) => check === name)).map(
     ({ name, description }, i) => html`${i === 0 ? "" : ", "}<abbr title="${description}">${name}</abbr>`,

@@ -9,7 +9,6 @@ import { clip, formatTimestamp, plural } from "../../model/format.ts";
 import { DUMP_START } from "../../model/goroutine-dump.ts";
 import type { OperationRecord } from "../../model/history.ts";
 import type { Evidence } from "../../model/outcome.ts";
-import { asShown } from "../../model/wording.ts";
 import { redact } from "../../secrets/known.ts";
 import { openRunHistory } from "../../stored/open-run.ts";
 import { hasNoDeliveries } from "../../stored/reader.ts";
@@ -135,7 +134,7 @@ function beforeDump(lines: readonly string[]): readonly string[] {
 }
 
 function outageTexts(outages: readonly Evidence[]): readonly string[] {
-  const texts = outages.map(asShown).flatMap(({ summary, details = [] }) => [summary, ...details]);
+  const texts = outages.flatMap(({ summary, details = [] }) => [summary, ...details]);
   return texts.slice(0, LINES_MAX);
 }
 

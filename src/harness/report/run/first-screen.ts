@@ -5,7 +5,6 @@ import { issueUrl, type KnownBug } from "../../model/known-bug.ts";
 import { isFailure, sourceName, statusOf } from "../../model/outcome.ts";
 import type { StoredRun } from "../../model/stored-run.ts";
 import type { Verdict } from "../../model/verdict.ts";
-import { asShown } from "../../model/wording.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
 import { statusBadge } from "../document/badge.ts";
 import { evidenceText, type HeadSource, headOf, nextStepsOf } from "../document/head.ts";
@@ -60,13 +59,13 @@ export function firstScreen(
     outcome.status === "PASS" && plan.description ? html`<p class="soft">${plan.description}</p>` : null;
   const head = {
     ...shared,
-    headline: headlineOf(asShown(verdict)),
+    headline: headlineOf(verdict),
     proof: replacesProof ? [] : [...shared.proof, ...unverifiedTexts(run)],
     warnings: [...progressTexts(run), ...shared.warnings, ...environmentRemarks(samples.environment).warnings],
     caveats: runCaveats(samples, verdict),
     next: run.isRunning ? [] : [...fixSteps(verdict), ...stepsOf(verdict, shrink)],
     page: {
-      about: `${samples.run} · ${asShown(samples.environment).target}, ${pathText(samples.environment)}${laterBuildsText(run)} · ${samples.startedAt}`,
+      about: `${samples.run} · ${samples.environment.target}, ${pathText(samples.environment)}${laterBuildsText(run)} · ${samples.startedAt}`,
     },
     ...(run.isRunning && interimHead(verdict)),
   };
@@ -74,7 +73,6 @@ export function firstScreen(
   const said = [head.headline, ...head.proof, ...reasons.map(({ text }) => text)].join("\n");
   const unsaid = outcome.reasons
     .filter(({ source }) => source?.type !== "check" && source?.type !== "threshold")
-    .map(asShown)
     .flatMap(({ kind, summary, details = [] }) =>
       [summary, ...details]
         .filter((text) => !said.includes(text))
@@ -117,7 +115,7 @@ function headlineOf({ outcome, headline }: Verdict): string {
 function unverifiedTexts({ verdict, events }: HeadedRun): readonly string[] {
   if (verdict.outcome.reasons[0]?.kind !== "inconclusive") return [];
   const texts = events.flatMap((event) => (event.kind === "fault-unproven" ? whyUnverified(event) : []));
-  const said = verdict.outcome.reasons.map(asShown).flatMap(({ summary, details = [] }) => [summary, ...details]);
+  const said = verdict.outcome.reasons.flatMap(({ summary, details = [] }) => [summary, ...details]);
   return texts.filter((text) => !said.some((line) => line.startsWith(text))).slice(0, UNVERIFIED_MAX);
 }
 

@@ -16,13 +16,12 @@ import {
   NO_VALUE,
 } from "../../model/format.ts";
 import { memberNames, type Plan } from "../../model/plan.ts";
-import { qualifiedText } from "../../model/released.ts";
+import { qualifiedText } from "../../model/qualifier-texts.ts";
 import type { Samples } from "../../model/samples.ts";
 import { starvationText } from "../../model/starvation.ts";
 import { THRESHOLD_STATUS, type ThresholdResult } from "../../model/threshold.ts";
 import { topologyText } from "../../model/topology.ts";
 import { CHECK_STATUS, type Verdict, type VerdictKind } from "../../model/verdict.ts";
-import { asShown } from "../../model/wording.ts";
 import { statusBadge } from "../document/badge.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, factTable, folded } from "../document/table.ts";
@@ -167,7 +166,7 @@ export function environment(plan: Plan, samples: Samples): Html {
   const build = labelledBuildText(environment);
   const rows: readonly (readonly [string, string])[] = [
     ...(plan.description ? [["plan", plan.description] as const] : []),
-    ["target", asShown(environment).target],
+    ["target", environment.target],
     ...(build === null ? [] : [["build", build] as const]),
     ...(plan.topology === undefined
       ? []

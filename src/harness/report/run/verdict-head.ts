@@ -7,7 +7,6 @@ import { issueUrl, type KnownBug, matchText } from "../../model/known-bug.ts";
 import { type Evidence, failuresIn, isFailure, isOfLogs, leadingReason, sourceName } from "../../model/outcome.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import type { CheckResult, Verdict } from "../../model/verdict.ts";
-import { asShown } from "../../model/wording.ts";
 import { compareVersions } from "../../policy/known-issues.ts";
 import { redact } from "../../secrets/known.ts";
 import type { NextStep, ResultDocument } from "../document/result.ts";
@@ -27,7 +26,7 @@ const PROOF_CHARACTERS_MAX = 900;
 
 /** `more` says where to find the reasons that do not fit: "--verbose lists all results". A pass has no proof here. */
 export function verdictHead(verdict: Verdict, more: string): VerdictHead {
-  const { outcome, headline, silentPhases = [] } = asShown(verdict);
+  const { outcome, headline, silentPhases = [] } = verdict;
   return {
     outcome,
     headline,
@@ -64,7 +63,7 @@ export function fixSteps({ knownBugs = [] }: Verdict): readonly NextStep[] {
 }
 
 export function checkText(result: CheckResult): string {
-  const { check, summary } = asShown(result);
+  const { check, summary } = result;
   return `${check}: ${summary}`;
 }
 
@@ -82,7 +81,7 @@ function proofOf(verdict: Verdict, more: string): readonly string[] {
     // Once members have diverged, the other checks may blame the responses of a healthy one.
     .filter(({ kind }) => divergence === undefined || kind !== "violation");
   for (const reason of proven.slice(0, REASONS_MAX)) {
-    const lines = reasonLines(asShown(reason), asShown(verdict)).map(fitted);
+    const lines = reasonLines(reason, verdict).map(fitted);
     if (proofs.length > 0 && [...proofs.flat(), ...lines].join("").length > PROOF_CHARACTERS_MAX) break;
     proofs.push(lines);
   }

@@ -2,9 +2,8 @@
 import { groupBy } from "../../../base/group-by.ts";
 import { type Caveat, caveatNameOf, caveatOf, cpuLimitCaveat } from "../../model/caveats.ts";
 import { decideOutcome, type Evidence, leadingReason } from "../../model/outcome.ts";
+import { qualifiedText, qualifierText } from "../../model/qualifier-texts.ts";
 import type { ValueQualifier } from "../../model/qualifiers.ts";
-import { qualifiedText, shownQualifierText } from "../../model/released.ts";
-import { asShown, type Worded } from "../../model/wording.ts";
 import { MARK } from "./indicative.ts";
 
 /** Explains the mark in a table whose result has the line of caveats. */
@@ -36,7 +35,7 @@ interface QualifiedValue {
 /** A caveat for each distinct qualifier, which names the values that have it. */
 export function valueCaveats(values: readonly QualifiedValue[]): readonly Caveat[] {
   const uses = values.flatMap(({ name, qualifiers = [] }) => qualifiers.map((qualifier) => ({ name, qualifier })));
-  return [...groupBy(uses, ({ qualifier }) => shownQualifierText(qualifier))].flatMap(([text, alike]) => {
+  return [...groupBy(uses, ({ qualifier }) => qualifierText(qualifier))].flatMap(([text, alike]) => {
     const detail = `${[...new Set(alike.map(({ name }) => name))].join(", ")}: ${text}.`;
     const first = alike[0]?.qualifier;
     if (first?.kind === "cpu-limit") return [cpuLimitCaveat(first.cores, detail, first.isHidden)];
@@ -47,18 +46,15 @@ export function valueCaveats(values: readonly QualifiedValue[]): readonly Caveat
 
 /** The notes that are stored as warnings, but displayed as caveats. */
 export function noteCaveats(notes: readonly Evidence[]): readonly Caveat[] {
-  return notes.flatMap((note) => (note.asCaveat === undefined ? [] : caveatOf(note.asCaveat, shownSummary(note))));
+  return notes.flatMap((note) => (note.asCaveat === undefined ? [] : caveatOf(note.asCaveat, qualifiedSummary(note))));
 }
 
 /** The summary with its qualifiers, for where no line of caveats follows. */
-export function shownSummary(evidence: Evidence): string {
-  return qualifiedText(asShown(evidence).summary, evidence.qualifiers);
+export function qualifiedSummary(evidence: Evidence): string {
+  return qualifiedText(evidence.summary, evidence.qualifiers);
 }
 
-/** Like `shownSummary`, for a headline. It gets the qualifiers of the leading reason among `evidence`. */
-export function shownHeadline(
-  result: Worded<{ readonly headline: string }>,
-  evidence: readonly Evidence[] = [],
-): string {
-  return qualifiedText(asShown(result).headline, leadingReason(decideOutcome([], evidence))?.qualifiers);
+/** Like `qualifiedSummary`, for a headline. It gets the qualifiers of the leading reason among `evidence`. */
+export function qualifiedHeadline(result: { readonly headline: string }, evidence: readonly Evidence[] = []): string {
+  return qualifiedText(result.headline, leadingReason(decideOutcome([], evidence))?.qualifiers);
 }

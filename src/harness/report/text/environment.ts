@@ -1,6 +1,6 @@
-/** Decides where each qualifier of a run's environment is displayed. JSON has all of them as warnings. */
+/** Decides where each qualifier of a run's environment is displayed. */
 import { type Caveat, caveatOf } from "../../model/caveats.ts";
-import { warningText } from "../../model/released.ts";
+import { warningText } from "../../model/qualifier-texts.ts";
 import type { Environment } from "../../model/samples.ts";
 
 interface EnvironmentRemarks {

@@ -11,7 +11,6 @@ import {
   type SuiteEntry,
   testedBuild,
 } from "../../model/suite-run.ts";
-import type { Wording } from "../../model/wording.ts";
 import type { NextStep } from "../document/result.ts";
 import { metricWords } from "./metric-change.ts";
 import { certaintyText, changeText, limitText } from "./paired-change.ts";
@@ -23,16 +22,13 @@ export function openLimitSubject({ run, lastBad }: OpenLimit): string {
 }
 
 /** One sentence on the regression, and on why it is unresolved if the current suite run has not failed it. */
-export function openLimitText({ run, current, firstBad, lastBad }: OpenLimit, wording: Wording): string {
+export function openLimitText({ run, current, firstBad, lastBad }: OpenLimit): string {
   const { metric, limit } = lastBad.change;
   const size = `${changeText(lastBad.change)} against ${lastBad.comparison.pinned.target} (limit ${limitText(limit)})`;
-  const name = wording === "stored" ? `${metric} of ${runSubject(run)}` : `${metricWords(metric)} (${runSubject(run)})`;
-  const found = `Regression in ${name}: ${size} since ${dateOf(firstBad.suiteRun)}`;
+  const found = `Regression in ${metricWords(metric)} (${runSubject(run)}): ${size} since ${dateOf(firstBad.suiteRun)}`;
   if (current?.status === "FAIL") return found;
   const why =
-    current === null
-      ? "did not measure it"
-      : `is undecided at ${changeText(current)} (${certaintyText(current, wording)})`;
+    current === null ? "did not measure it" : `is undecided at ${changeText(current)} (${certaintyText(current)})`;
   return `${found}; it stays open, because this suite run ${why}`;
 }
 

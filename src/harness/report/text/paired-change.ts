@@ -4,7 +4,6 @@ import { buildText } from "../../model/build.ts";
 import { splitCostMetric } from "../../model/costs.ts";
 import { formatChange, NO_VALUE, plural } from "../../model/format.ts";
 import { type PairedChange, type PairedLimit, runSubject, type SuiteRun } from "../../model/suite-run.ts";
-import type { Wording } from "../../model/wording.ts";
 import type { Text, TextBlock } from "../document/result.ts";
 import { timesText } from "./cost.ts";
 import { costBlocks } from "./cost-changes.ts";
@@ -27,19 +26,16 @@ export function limitText({ share, factor }: PairedLimit): string {
 }
 
 /** Formats a confidence interval, such as "+8.1 to +12.4 %". */
-export function intervalText(
-  { low, high }: Pick<PairedChange, "low" | "high">,
-  format: (share: number) => string = signed,
-): string {
-  if (low === null) return high === null ? "too few pairs" : `at most ${format(high)}`;
-  if (high === null) return `at least ${format(low)}`;
-  const upper = format(high);
+export function intervalText({ low, high }: Pick<PairedChange, "low" | "high">): string {
+  if (low === null) return high === null ? "too few pairs" : `at most ${signed(high)}`;
+  if (high === null) return `at least ${signed(low)}`;
+  const upper = signed(high);
   const unit = upper.slice(upper.indexOf(" "));
-  return `${format(low).replace(unit, "")} to ${upper}`;
+  return `${signed(low).replace(unit, "")} to ${upper}`;
 }
 
 /** `intervalText` for a metric with a limit, whose sign tells which direction is worse. */
-export function shownInterval(change: Pick<PairedChange, "low" | "high" | "limit">): string {
+export function limitIntervalText(change: Pick<PairedChange, "low" | "high" | "limit">): string {
   const { best, worst } = endsOf(change);
   if (best === null && worst !== null) return `no worse than ${signed(worst)}`;
   if (best !== null && worst === null) return `no better than ${signed(best)}`;
@@ -56,12 +52,11 @@ export function endsOf({
 }
 
 /** The interval of a change. A limit fails without one only if the build is several times worse in all pairs. */
-export function certaintyText(change: PairedChange, wording: Wording = "shown"): string {
+export function certaintyText(change: PairedChange): string {
   const { metric, pairs, status, low, high } = change;
   // A cost is decided by counting pairs.
   if (splitCostMetric(metric) !== null) return plural(pairs, "pair");
-  if (wording === "stored") return intervalText(change);
-  return status === "FAIL" && low === null && high === null ? "worse in every pair" : shownInterval(change);
+  return status === "FAIL" && low === null && high === null ? "worse in every pair" : limitIntervalText(change);
 }
 
 /** A caption and a table for each comparison of a suite run. `isBrief` only counts the factors that have passed. */

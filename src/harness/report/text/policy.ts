@@ -1,11 +1,10 @@
 /** Puts an outcome's doubts and waivers into sentences. Every output shows them. */
 
-import { type AvailabilityCoverage, addCoverage, type ExcusingFaults, shownCoverage } from "../../model/coverage.ts";
-import { DOUBTS, type DoubtCause } from "../../model/doubts.ts";
+import { type AvailabilityCoverage, addCoverage, coverageText, type ExcusingFaults } from "../../model/coverage.ts";
+import { DOUBTS, type DoubtCause, HOST_STALLED } from "../../model/doubts.ts";
 import { clip, formatCount, plural } from "../../model/format.ts";
 import { ABOUT_RUN, type Evidence, evidenceOf, isFailure, type Outcome, type WaiverName } from "../../model/outcome.ts";
-import { PHRASES, qualifiedText } from "../../model/released.ts";
-import { asShown } from "../../model/wording.ts";
+import { qualifiedText } from "../../model/qualifier-texts.ts";
 import { WAIVER_LIMITS, WAIVERS, type Waiver } from "../../policy/waivers.ts";
 import { redact } from "../../secrets/known.ts";
 
@@ -44,14 +43,14 @@ export function waivedLines(outcome: Outcome, above = ""): readonly string[] {
   return lines;
 }
 
-function mentionsStall(shown: string): boolean {
-  return shown.toLowerCase().includes(PHRASES.hostStalled.shown.toLowerCase());
+function mentionsStall(line: string): boolean {
+  return line.toLowerCase().includes(HOST_STALLED.toLowerCase());
 }
 
 /** The subject, unless that would not tell the waived result from the headline's. */
 function waivedName(evidence: Evidence, { isQuoted }: Waiver): string {
   // The line has a count of its own.
-  const summary = qualifiedText(evidence.example ?? asShown(evidence).summary, evidence.qualifiers);
+  const summary = qualifiedText(evidence.example ?? evidence.summary, evidence.qualifiers);
   const name = isQuoted || evidence.subject === ABOUT_RUN.subject ? summary : evidence.subject;
   // A secret that was cut could no longer be redacted.
   return redact(name).replaceAll("\n", " ").replace(/\.$/, "");
@@ -141,7 +140,7 @@ function coverageOf({ notes, reasons }: Outcome): AvailabilityCoverage | null {
 }
 
 function availabilityText(total: AvailabilityCoverage): string {
-  const checked = shownCoverage(total);
+  const checked = coverageText(total);
   const excused = total.checkedRequests === 0 ? "every request was" : "the other requests were";
   if (total.lacksPromise === true)
     return `${checked}; the faults were allowed to cause any error, because the target file has no \`availability.mayLose\``;

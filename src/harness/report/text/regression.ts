@@ -6,7 +6,6 @@ import { floorOf } from "../../metrics/trends/trends.ts";
 import { isSameSource } from "../../model/build.ts";
 import { formatChange, formatMetric } from "../../model/format.ts";
 import { type Acceptance, runSubject, type SuiteEntry, testedBuild } from "../../model/suite-run.ts";
-import { inWording, type Wording } from "../../model/wording.ts";
 import { metricPhrase } from "./metric-change.ts";
 
 /** The logarithmic size, for sorting. */
@@ -52,14 +51,10 @@ export function onsetText({ last, first, driftedTo }: Regression): string {
 }
 
 /** Why it is uncertain that the build under test has this regression. Returns "" if it is certain. */
-export function doubtText(
-  { first, host, inheritedAcross, ownBaseline }: Regression,
-  wording: Wording = "shown",
-): string {
+export function doubtText({ first, host, inheritedAcross, ownBaseline }: Regression): string {
   if (inheritedAcross === null || ownBaseline !== null) {
     if (host?.isCause !== true) return "";
-    const change = wording === "stored" ? formatChange(host.ratio) : speedText(host.ratio);
-    return `; the host's ${host.probe} probe changed too, ${change}`;
+    return `; the host's ${host.probe} probe changed too, ${speedText(host.ratio)}`;
   }
   const foundOn = hostKind(first.suiteRun.machine);
   if (inheritedAcross === "plan")
@@ -134,9 +129,9 @@ function buildOf({ run, suiteRun }: MetricPoint): string {
 }
 
 /** Says that `run` has no value of a regressed `metric`, and why if it did not pass. Null if it has one. */
-export function unmeasuredText(run: SuiteEntry, metric: string, wording: Wording = "shown"): string | null {
+export function unmeasuredText(run: SuiteEntry, metric: string): string | null {
   if (run.figures.some(({ name }) => name === metric)) return null;
-  const why = run.outcome === "passed" ? "" : ` (${inWording(run, wording).headline})`;
+  const why = run.outcome === "passed" ? "" : ` (${run.headline})`;
   return `${runSubject(run)} was not measured${why}`;
 }
 

@@ -1,7 +1,6 @@
 /** Says a warning once, however many runs of a series had it. */
 import { groupBy } from "../../../base/group-by.ts";
-import { type Evidence, isFailure } from "../../model/outcome.ts";
-import { amended } from "../../model/wording.ts";
+import { type Evidence, isFailure, withSuffix } from "../../model/outcome.ts";
 import { isActionable } from "./warnings.ts";
 
 /** A measured value with its unit of time. The digits in a name, such as "n2" or "p99.9", are not one. */
@@ -17,7 +16,7 @@ export function distinctWarnings(evidence: readonly Evidence[]): readonly Eviden
     const distinct = [...new Map(alike.map((warning) => [warning.summary, warning])).values()];
     const [first] = distinct;
     if (first === undefined || others === 0 || distinct.length === 1) return distinct;
-    return amended(first, ({ summary }) => ({ summary: `${summary} (and likewise in ${others} more)` }));
+    return withSuffix(first, ` (and likewise in ${others} more)`);
   });
 }
 

@@ -4,7 +4,7 @@ import type { OpenLimit } from "../../metrics/trends/open-limits.ts";
 import { decideOutcome, leadingReason } from "../../model/outcome.ts";
 import { type PairedChange, runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import type { NextStep } from "../document/result.ts";
-import { shownHeadline } from "./caveats.ts";
+import { qualifiedHeadline } from "./caveats.ts";
 import { acceptanceStep, openLimitHeadline, openLimitSteps, openLimitSubject } from "./open-limit.ts";
 import { buildNames, isSurelyWorse, leadingChange, pairedHeadline } from "./paired-headline.ts";
 import { blockingChange, blockingSteps, changesToAccept, entryBudgetSteps, pairedStep } from "./paired-steps.ts";
@@ -47,7 +47,7 @@ function earlierAnswer(earlier: OpenLimit, open: readonly OpenLimit[]): SuiteAns
 
 /** An entry's headline, which for a comparison is that of its own report. */
 export function entryHeadline(run: SuiteEntry): string {
-  return entryAnswer(run, [])?.headline ?? shownHeadline(run, run.evidence);
+  return entryAnswer(run, [])?.headline ?? qualifiedHeadline(run, run.evidence);
 }
 
 function entryAnswer(run: SuiteEntry, open: readonly OpenLimit[]): SuiteAnswer | null {

@@ -14,7 +14,6 @@ import { plural } from "../../model/format.ts";
 import { hashedForms, inOldSpelling, PHASE_POSITION } from "../../model/old-spellings.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { LaunchedTarget, Plan } from "../../model/plan.ts";
-import { asShown } from "../../model/wording.ts";
 import { withTarget } from "../../plan/overrides.ts";
 import { hashedPlan } from "../../plan/record.ts";
 import { formatTarget } from "../../plan/target.ts";
@@ -94,8 +93,7 @@ async function execute(options: BisectOptions): Promise<Bisection> {
     const wasMissed = Boolean(symptom.onlyMissed);
     record.builds[revision.id] = { title: revision.title, observations };
     saveRecord(folder, record);
-    const shown = observation.kind === "inconclusive" ? asShown(observation) : observation;
-    const reason = "reason" in shown ? ` (${shown.reason})` : "";
+    const reason = "reason" in observation ? ` (${observation.reason})` : "";
     progress.log(`${revision.title}: ${resultText(observations, symptom)}${reason}`);
     if (symptom.onlyMissed && !wasMissed) progress.log(unfollowedText(symptom.onlyMissed));
     return true;

@@ -8,7 +8,6 @@ import { plural } from "../../model/format.ts";
 import { statusOf } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Threshold } from "../../model/threshold.ts";
-import { inWording, worded } from "../../model/wording.ts";
 import { withTarget } from "../../plan/overrides.ts";
 import { surelyIncludesFailure } from "../../policy/match.ts";
 import { RunError } from "../../run/error.ts";
@@ -62,8 +61,7 @@ export function observationOf(trial: Trial, wanted: Followed | null, check?: str
   // The run's own evidence of a miss would not say why that miss does not count.
   const obstacle =
     evidence.find(({ kind }) => statusOf(kind) !== "PASS" && !(undecided && kind === "threshold")) ?? undecided;
-  if (obstacle !== undefined)
-    return { kind: "inconclusive", ...worded((wording) => ({ reason: inWording(obstacle, wording).summary })) };
+  if (obstacle !== undefined) return { kind: "inconclusive", reason: obstacle.summary };
   const waived = evidence.filter((piece) => piece.waived !== undefined).map(({ details: _details, ...piece }) => piece);
   return { kind: "clean", ...(waived.length > 0 && { waived }), ...measured };
 }

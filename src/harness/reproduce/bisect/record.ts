@@ -10,8 +10,8 @@ import { redact } from "../../secrets/known.ts";
 import { requireConfined } from "../../stored/confined-path.ts";
 import { type Format, fileName, format, parseStored, text } from "../../stored/formats/format.ts";
 import { EVIDENCE } from "../../stored/formats/shared.ts";
-import { withTypedCaveats } from "../../stored/upgrade/qualifiers.ts";
-import { withShownReason, withShownTexts } from "../../stored/upgrade/wording.ts";
+import { typedEvidence } from "../../stored/upgrade/causes.ts";
+import { rewordedReason } from "../../stored/upgrade/wording.ts";
 
 const RECORD_FILE = "bisect-runs.json";
 
@@ -29,12 +29,7 @@ export type Observation =
       readonly floor?: number;
       readonly waived?: readonly Evidence[];
     }
-  | {
-      readonly kind: "inconclusive";
-      readonly reason: string;
-      readonly shown?: { readonly reason?: string };
-      readonly run?: string;
-    }
+  | { readonly kind: "inconclusive"; readonly reason: string; readonly run?: string }
   | { readonly kind: "unbuildable"; readonly reason: string };
 
 export interface BisectionRecord {
@@ -60,12 +55,7 @@ const observation = z.discriminatedUnion("kind", [
     floor: z.number().positive().optional(),
     waived: z.array(EVIDENCE).optional(),
   }),
-  z.object({
-    kind: z.literal("inconclusive"),
-    reason: text,
-    shown: z.object({ reason: text.optional() }).optional(),
-    run: fileName.optional(),
-  }),
+  z.object({ kind: z.literal("inconclusive"), reason: text, run: fileName.optional() }),
   z.object({ kind: z.literal("unbuildable"), reason: text }),
 ]);
 
@@ -111,7 +101,7 @@ export function resumeRecord(folder: string, questions: readonly string[]): Bise
 }
 
 function upgraded(stored: Observation): Observation {
-  if (stored.kind === "inconclusive") return withShownReason(stored);
+  if (stored.kind === "inconclusive") return rewordedReason(stored);
   if (!("waived" in stored) || stored.waived === undefined) return stored;
-  return { ...stored, waived: stored.waived.map(withTypedCaveats).map(withShownTexts) };
+  return { ...stored, waived: stored.waived.map(typedEvidence) };
 }

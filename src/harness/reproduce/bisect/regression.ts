@@ -13,7 +13,6 @@ import { type ResolvedBuild, runAlone } from "../../bench/compare/qualify.ts";
 import { percentilesIn } from "../../metrics/thresholds.ts";
 import { isFailure, withPrefix } from "../../model/outcome.ts";
 import type { Phase } from "../../model/plan.ts";
-import { inWording, worded } from "../../model/wording.ts";
 import { RunError } from "../../run/error.ts";
 import { resultOf } from "../../run/series/series.ts";
 import type { Revision } from "../../targets/revision.ts";
@@ -119,6 +118,5 @@ export function discardedPair(good: Side, tested: Side): DiscardedPair | null {
   ];
   const first = all.find(({ kind }) => isFailure(kind)) ?? all[0];
   if (first === undefined) return null;
-  const texts = worded((wording) => ({ reason: inWording(first, wording).summary }));
-  return { kind: "inconclusive", ...texts, ...(first.run !== undefined && { run: first.run }) };
+  return { kind: "inconclusive", reason: first.summary, ...(first.run !== undefined && { run: first.run }) };
 }

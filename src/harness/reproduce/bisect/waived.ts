@@ -3,7 +3,6 @@ import { type Failure, isPartOfRace } from "../../model/failure.ts";
 import { plural } from "../../model/format.ts";
 import { type Evidence, isFailure, isOfLogs, sourceName, withPrefix } from "../../model/outcome.ts";
 import type { Threshold } from "../../model/threshold.ts";
-import { inWording, worded } from "../../model/wording.ts";
 import { mergeEvidence } from "../../policy/series.ts";
 import { waive } from "../../policy/waivers.ts";
 import { type Followed, isFollowedLimit } from "../trials/followed.ts";
@@ -72,13 +71,15 @@ export function discardedRuns(
   const discarded = observations.filter((observation) => "reason" in observation);
   if (discarded.length === 0) return [];
   const action = isSkipped ? "Skipped" : `Discarded ${plural(discarded.length, "run")} of`;
-  const texts = worded((wording) => {
-    const own = discarded.map((one) => (one.kind === "inconclusive" ? inWording(one, wording) : one));
-    const details = own.flatMap((one) =>
-      one.kind === "inconclusive" && one.run !== undefined ? `kept as ${one.run}: ${one.reason}` : [],
-    );
-    return { summary: `${action} ${title}: ${own.at(-1)?.reason}`, ...(details.length > 0 && { details }) };
-  });
-  const doubt: Evidence = { subject: title, kind: "inconclusive", cause: "no-result", ...texts };
+  const details = discarded.flatMap((one) =>
+    one.kind === "inconclusive" && one.run !== undefined ? `kept as ${one.run}: ${one.reason}` : [],
+  );
+  const doubt: Evidence = {
+    subject: title,
+    kind: "inconclusive",
+    cause: "no-result",
+    summary: `${action} ${title}: ${discarded.at(-1)?.reason}`,
+    ...(details.length > 0 && { details }),
+  };
   return [waive("discarded-run", doubt, discarded.length)];
 }

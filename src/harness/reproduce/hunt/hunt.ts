@@ -2,7 +2,6 @@
 
 import { type Failure, failureKey } from "../../model/failure.ts";
 import type { Evidence } from "../../model/outcome.ts";
-import { amended } from "../../model/wording.ts";
 import type { SeriesRun } from "../../policy/series.ts";
 import { WAIVER_LIMITS, waive } from "../../policy/waivers.ts";
 import type { Series } from "../../run/series/series.ts";
@@ -233,11 +232,10 @@ function isMostlyExercised({ plan, unproven, doubts }: TrialRecord): boolean {
 }
 
 function evidenceIn(run: TrialRecord): readonly Evidence[] {
-  return run.evidence.map((evidence) =>
-    amended(isMostlyExercised(run) ? waive("partial-run", evidence) : evidence, ({ details = [] }) => ({
-      details: [`first    ${run.plan.name}`, ...details],
-    })),
-  );
+  return run.evidence.map((evidence) => ({
+    ...(isMostlyExercised(run) ? waive("partial-run", evidence) : evidence),
+    details: [`first    ${run.plan.name}`, ...(evidence.details ?? [])],
+  }));
 }
 
 function foundIn({ failures, doubts }: TrialRecord): readonly TrialProblem[] {

@@ -8,7 +8,6 @@ import { formatDuration, plural } from "../../model/format.ts";
 import { decideOutcome, interruptEvidence } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import { loadDurationMs } from "../../model/plan.ts";
-import { asShown } from "../../model/wording.ts";
 import type { Fact, ResultDocument } from "../../report/document/result.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
 import { rateText } from "./shrink.ts";
@@ -51,7 +50,7 @@ export function shrinkDocument(
       threshold === undefined ? null : controlText(plan, threshold),
       stock === undefined ? null : stockText(stock),
     ],
-    caveats: caveatsOf(asShown(shrunk)),
+    caveats: caveatsOf(shrunk),
     next: [
       { text: "Debug the failure with this plan:", command: runCommand },
       { text: "Attach the pack to a bug report. It has the plan and its evidence." },

@@ -8,7 +8,6 @@ import { capitalize, plural } from "../../model/format.ts";
 import { type Evidence, statusOf } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Threshold } from "../../model/threshold.ts";
-import { asShown, inWording, worded } from "../../model/wording.ts";
 import { workloadKey } from "../../model/workload-keys.ts";
 import { defaultChecks } from "../../plan/checks.ts";
 import { PlanError } from "../../plan/error.ts";
@@ -138,7 +137,7 @@ export async function shrinkWith({ series, options }: TrialRunner, request: Shri
     const limited = meter?.limit(search) ?? (failure.kind === "liveness" ? keepingAllowances(search) : search);
     const found = await shrinkPlan(series, limited);
     const doubt = doubtOfSearch(tally.runs);
-    if (doubt !== null) log(asShown(doubt).summary);
+    if (doubt !== null) log(doubt.summary);
     const shrunk = found && meter ? await meter.complete(found, (control, label) => run(control, label, true)) : found;
     const onStock = shrunk && stockPlan(shrunk.plan, registry);
     const stock = onStock && (await tryOnStock(onStock, failure, { series, registry, run }));
@@ -149,9 +148,8 @@ export async function shrinkWith({ series, options }: TrialRunner, request: Shri
       request.onKept?.(keptFolder, keptFolder === kept.latest);
     }
     if (kept.folders.size > 0) log(`the last run with the failure is in ${folder}`);
-    const texts = doubt && worded((wording) => ({ doubt: inWording(doubt, wording).summary }));
     if (shrunk === null) return null;
-    const result = { ...shrunk, ...(stock === null ? {} : { stock }), ...texts };
+    const result = { ...shrunk, ...(stock === null ? {} : { stock }), ...(doubt && { doubt: doubt.summary }) };
     saveShrunkPlan(source, shrunkText(result, failure, registry));
     keepShrunkRun(source, kept.failedRunOf(shrunk.plan), log);
     await writePack(source, log);

@@ -60,8 +60,6 @@ export interface ShrunkPlan {
   readonly threshold?: ShrunkThreshold;
   /** Why the runs without the failure do not show that their plans are free of it. Absent if they do. */
   readonly doubt?: string;
-  /** What people are shown instead; see model/wording.ts. */
-  readonly shown?: { readonly doubt?: string };
   /** Why the search stopped early. Null if it ran to completion. */
   readonly stoppedBy: string | null;
 }

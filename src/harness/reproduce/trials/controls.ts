@@ -6,7 +6,6 @@ import { APP_VERIFY } from "../../apps/checks/verify.ts";
 import { isLogged } from "../../model/failure.ts";
 import { isFailure, sourceName } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
-import { amended } from "../../model/wording.ts";
 import { waive } from "../../policy/waivers.ts";
 import type { TrialProblem } from "./problems.ts";
 import type { TrialRecord } from "./trial.ts";
@@ -81,10 +80,7 @@ function withVerifyWaived(record: TrialRecord): TrialRecord {
   const summary = "`verify` failed, but the same plan did not pass without faults either";
   const evidence = record.evidence.map((piece) =>
     piece.kind === "violation" && sourceName(piece, "check") === APP_VERIFY.name
-      ? waive(
-          "failed-control",
-          amended(piece, (own) => ({ summary, details: [own.summary] })),
-        )
+      ? waive("failed-control", { ...piece, summary, details: [piece.summary] })
       : piece,
   );
   return {

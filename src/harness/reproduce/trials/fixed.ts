@@ -9,7 +9,6 @@ import { plural } from "../../model/format.ts";
 import { type Classification, decideOutcome, type Evidence, type Outcome } from "../../model/outcome.ts";
 import type { Plan, Target } from "../../model/plan.ts";
 import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
-import { asShown } from "../../model/wording.ts";
 import { concessionsOf, whyPromisesLess } from "../../plan/concessions.ts";
 import { evaluateSeries } from "../../policy/series.ts";
 import { measuredText } from "../../report/text/threshold.ts";
@@ -202,7 +201,7 @@ async function runOld(options: FixedOptions): Promise<Reproduction> {
     if (missed !== null) log(unfollowedText(missed));
     const thrown = evidence.filter(({ cause }) => cause === "check-threw");
     if (thrown.length > 0) return { failure, rate, runs, thrown };
-    if (status === "INCONCLUSIVE") log(`run ${rate.runs} of the old build: ${evidence.map(asShown)[0]?.summary}`);
+    if (status === "INCONCLUSIVE") log(`run ${rate.runs} of the old build: ${evidence[0]?.summary}`);
     const count = `${rate.failed} of ${plural(rate.runs, "run")}`;
     log(`the old build: ${count} had the failure (at most ${plural(runsMax, "run")})`);
   }

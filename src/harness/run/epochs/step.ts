@@ -13,10 +13,8 @@ import type { RunEvent } from "../../model/events.ts";
 import type { HistoryHeader } from "../../model/history.ts";
 import { ABOUT_RUN } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
-import { doubtPrefix } from "../../model/released.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Checked, Verdict } from "../../model/verdict.ts";
-import { worded } from "../../model/wording.ts";
 import type { Registry } from "../../registry.ts";
 import { epochFolder, readEpochAccount, truncatedEpochError } from "../../stored/epochs/files.ts";
 import { historyOf } from "../../stored/run-files.ts";
@@ -83,8 +81,7 @@ export function verdictOfEpochs(merged: Checked, run: EpochsSoFar): Verdict {
 /** Keeps a verdict on a part of a run from passing. The doubt comes first, because it explains the others. */
 export function withDoubt(checked: Verdict, { cause, text }: Doubt): Verdict {
   const verdict = checked.verdict === "valid" ? "unknown" : checked.verdict;
-  const texts = worded((wording) => ({ summary: doubtPrefix(wording) + text }));
-  const doubt = { ...ABOUT_RUN, kind: "inconclusive", cause, ...texts } as const;
+  const doubt = { ...ABOUT_RUN, kind: "inconclusive", cause, summary: text } as const;
   const outcome = { ...checked.outcome, reasons: [doubt, ...checked.outcome.reasons] };
   return amendVerdict({ ...checked, verdict, outcome }, []);
 }

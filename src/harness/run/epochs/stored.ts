@@ -8,10 +8,10 @@ import { verdictOf } from "../../checks/run-checks.ts";
 import { amendVerdict } from "../../checks/verdict.ts";
 import { Operations } from "../../history/operations.ts";
 import { WatchEvents } from "../../history/watch-events.ts";
+import { KILLED } from "../../model/doubts.ts";
 import type { EpochFacts, StoredEpochResult } from "../../model/epochs.ts";
 import { formatCount, plural } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
-import { KILLED } from "../../model/released.ts";
 import type { Checked, Verdict } from "../../model/verdict.ts";
 import type { Registry } from "../../registry.ts";
 import {

@@ -9,13 +9,11 @@ import { cpuLimitText } from "../../model/cores.ts";
 import { NO_METRICS_ADVICE, SIDE_OUTAGE_ADVICE } from "../../model/doubts.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { HEALTHY, type Metric, OPEN_LOOP, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
-import { about, classified, type Evidence } from "../../model/outcome.ts";
+import { about, classified, type Evidence, withSuffix } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
-import type { ValueQualifier } from "../../model/qualifiers.ts";
-import { evidenceFields, PHRASES, qualifiedText, rephrased } from "../../model/released.ts";
+import { qualifiersField, type ValueQualifier } from "../../model/qualifiers.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import type { Verdict } from "../../model/verdict.ts";
-import { amended, inWording, type Wording } from "../../model/wording.ts";
 import { waive } from "../../policy/waivers.ts";
 import { measuredText, qualifiersOf } from "../../report/text/threshold.ts";
 
@@ -65,27 +63,19 @@ export function concludeThreshold(
   const isMissedInStalls = result.verdict === "missed" && result.onlyInStalls === true;
   if (!isStalled && !isMissedInStalls)
     return { result, evidence: withQualifiers(evidence, qualifiersOf(result, qualifiers)) };
-  const reason = isMissedInStalls ? PHRASES.missedInStalls.stored : STALLED;
-  const summaryWith = (text: string, wording: Wording): string =>
-    `${inWording(evidence, wording).summary}, but ${text}`;
-  const excused = isMissedInStalls
-    ? { ...evidence, ...rephrased(PHRASES.missedInStalls, summaryWith) }
-    : amended(evidence, (_, wording) => ({ summary: summaryWith(reason, wording) }));
+  const excused = withSuffix(evidence, `, but ${STALLED}`);
   return {
-    result: { ...result, verdict: "inconclusive", reason },
+    result: { ...result, verdict: "inconclusive", reason: STALLED },
     evidence: waive("stalled-metric", withQualifiers(excused, qualifiersOf(result))),
   };
 }
 
-/** People are shown the qualifiers on a line of their own. */
 function withQualifiers(evidence: Evidence, qualifiers: readonly ValueQualifier[]): Evidence {
-  return amended({ ...evidence, ...evidenceFields(qualifiers) }, ({ summary }, wording) => ({
-    summary: wording === "stored" ? qualifiedText(summary, qualifiers, wording) : summary,
-  }));
+  return { ...evidence, ...qualifiersField(qualifiers) };
 }
 
 function missedWhenThrottled(result: ThresholdResult, cores: number): ReturnType<typeof concludeThreshold> {
-  const excused = amended(thresholdEvidence(result), ({ summary }) => ({ summary: `${summary}, but ${STALLED}` }));
+  const excused = withSuffix(thresholdEvidence(result), `, but ${STALLED}`);
   const isHidden = result.isCpuLimitHidden;
   const qualifier = { kind: "cpu-limit", cores, ...(isHidden && { isHidden }) } as const;
   const qualified = withQualifiers(excused, qualifiersOf(result, [qualifier]));
@@ -101,17 +91,12 @@ function missedWhenSlowed(result: ThresholdResult): ReturnType<typeof concludeTh
   const reason = "the race detector slows the store down";
   return {
     result: { ...result, verdict: "inconclusive", reason },
-    evidence: waive(
-      "race-detector",
-      amended(evidence, ({ summary }) => ({ summary: `${summary}, but ${reason}` })),
-    ),
+    evidence: waive("race-detector", withSuffix(evidence, `, but ${reason}`)),
   };
 }
 
 /** Converts one threshold's result into evidence for an outcome. */
 export function thresholdEvidence(result: ThresholdResult): Evidence {
-  const measured = { stored: `measured: ${measuredText(result)}`, shown: measuredText(result) };
-  const summaryWith = (text: string): string => `Threshold ${result.verdict}: ${result.text}, ${text}`;
   const isUnmeasured = result.value === null && result.verdict === "inconclusive";
   return {
     ...about("threshold", result.text),
@@ -122,7 +107,7 @@ export function thresholdEvidence(result: ThresholdResult): Evidence {
     ...(result.isLowerBound && splitMetricName(result.figure)?.measure === "outage" && { advice: SIDE_OUTAGE_ADVICE }),
     ...(result.isIncomplete && { advice: result.hidesCalls ? HIDDEN_CALLS_ADVICE : UNSEEN_CALLS_ADVICE }),
     ...(result.lacksMetrics && { advice: NO_METRICS_ADVICE }),
-    ...(isUnmeasured ? rephrased(measured, summaryWith) : { summary: summaryWith(measured.stored) }),
+    summary: `Threshold ${result.verdict}: ${result.text}, ${isUnmeasured ? "" : "measured: "}${measuredText(result)}`,
   };
 }
 

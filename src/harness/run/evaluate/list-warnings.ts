@@ -4,20 +4,14 @@ import { LISTS } from "../../checks/lists.ts";
 import { type RunEvent, wasCutShort } from "../../model/events.ts";
 import { formatCount, formatDuration, plural } from "../../model/format.ts";
 import { type Evidence, mapEvidence, sourceName } from "../../model/outcome.ts";
-import { LIST_DEADLINE_MAX_MS, listDeadlineMsOf, mayRelist, ownListDeadlineMsOf, type Plan } from "../../model/plan.ts";
+import { LIST_DEADLINE_MAX_MS, listDeadlineMsOf, mayRelist, type Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
-import { type Phrase, type Wording, worded } from "../../model/wording.ts";
 
 const NONE =
   "No relist arose: no watch stayed cancelled for kubernetes.relistAfter, or the load ended before its member had a leader again";
 const UNMEASURED = "The relist was not measured: it arose outside the measured phases";
-const INCOMPLETE: Phrase = {
-  stored:
-    "No list of the relist completed: each failed, had a page that exceeded clients.deadline, or outlasted the load",
-  shown: "No list of the relist completed: each failed, timed out, or outlasted the load",
-};
-const DEADLINE_KEY: Phrase = { stored: "clients.deadline", shown: "kubernetes.listDeadline" };
+const INCOMPLETE = "No list of the relist completed: each failed, timed out, or outlasted the load";
 const OUTLASTED = "The load ended before the relist did: lengthen the last phase to measure all of it";
 /** The default of kube-apiserver's `--request-timeout`. */
 const KUBERNETES_DEADLINE_MS = 60_000;
@@ -25,13 +19,13 @@ const KUBERNETES_DEADLINE_MS = 60_000;
 export function relistWarnings(plan: Plan, samples: Samples, events: readonly RunEvent[]): readonly Evidence[] {
   const { relists, stretches = [] } = samples;
   const warnings: Evidence[] = [];
-  if (relists?.completed === 0) warnings.push(warning("relist", (wording) => INCOMPLETE[wordingFor(plan, wording)]));
+  if (relists?.completed === 0) warnings.push(warning("relist", INCOMPLETE));
   else if (mayRelist(plan) && !stretches.some(({ isRelist }) => isRelist))
-    warnings.push(warning("relist", () => (relists === undefined ? NONE : UNMEASURED)));
+    warnings.push(warning("relist", relists === undefined ? NONE : UNMEASURED));
   const hasOutlasted = events.some((event) => event.kind === "relist-ended" && event.stoppedNs !== undefined);
   // Lists that keep timing out would outlast any load.
   if (hasOutlasted && !wasCutShort(events) && timeoutsIn(events) === undefined)
-    warnings.push(warning("relist", () => OUTLASTED));
+    warnings.push(warning("relist", OUTLASTED));
   return warnings;
 }
 
@@ -49,23 +43,18 @@ export function unansweredListWarnings(
   const hasFailedRelist = relists !== undefined && relists.completed < relists.started;
   if (timeouts > 0 && (hasFailedRelist || timeouts >= lists / 2)) {
     const share = `${formatCount(timeouts)} of ${plural(lists, "list")}`;
-    return [warning("lists", () => `${share} of the run exceeded the deadline of ${deadline}: ${remedyOf(plan)}`)];
+    return [warning("lists", `${share} of the run exceeded the deadline of ${deadline}: ${remedyOf(plan)}`)];
   }
   const unanswered = events.filter(({ kind }) => kind === "list-unanswered").length;
   if (unanswered === 0) return [];
-  const summary = (wording: Wording): string =>
+  const summary =
     `${plural(unanswered, "unpaginated list")} timed out or broke off, and went unchecked; ` +
-    `${plural(plan.keys.count, "key")} may need a ${DEADLINE_KEY[wordingFor(plan, wording)]} above ${deadline}`;
+    `${plural(plan.keys.count, "key")} may need a kubernetes.listDeadline above ${deadline}`;
   return [warning("lists", summary)];
 }
 
-function warning(subject: string, summary: (wording: Wording) => string): Evidence {
-  return { subject, kind: "warning", ...worded((wording) => ({ summary: summary(wording) })) };
-}
-
-/** The released sentences name `clients.deadline`, which is wrong for lists that have their own. */
-function wordingFor(plan: Plan, wording: Wording): Wording {
-  return ownListDeadlineMsOf(plan) === undefined ? wording : "shown";
+function warning(subject: string, summary: string): Evidence {
+  return { subject, kind: "warning", summary };
 }
 
 /**

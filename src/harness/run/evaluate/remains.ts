@@ -3,7 +3,7 @@ import type { RunHistory } from "../../history/run-history.ts";
 import { isRunning } from "../../host/pid.ts";
 import { samplesOf } from "../../metrics/samples.ts";
 import type { Plan } from "../../model/plan.ts";
-import { withEnvironmentQualifiers } from "../../model/released.ts";
+import { withEnvironmentQualifiers } from "../../model/qualifiers.ts";
 import type { Samples } from "../../model/samples.ts";
 import { readUnfinished, type UnfinishedRun } from "../../stored/unfinished.ts";
 import { RunError } from "../error.ts";

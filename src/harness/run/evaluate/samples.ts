@@ -24,12 +24,11 @@ import { keysPerRange } from "../../model/data-set.ts";
 import { type HistoryHeader, sharesEvents } from "../../model/history.ts";
 import type { Plan } from "../../model/plan.ts";
 import { hasProxyContainer, plannedPath } from "../../model/proxies.ts";
-import { withEnvironmentQualifiers } from "../../model/released.ts";
+import { withEnvironmentQualifiers } from "../../model/qualifiers.ts";
 import type { Environment, Samples } from "../../model/samples.ts";
 import type { ServerSamples } from "../../model/server.ts";
 import { isContention } from "../../model/starvation.ts";
 import { traitsField, traitsOf } from "../../model/store-traits.ts";
-import { inWording, worded } from "../../model/wording.ts";
 import { settingsOf } from "../../plan/workloads.ts";
 import type { Registry } from "../../registry.ts";
 import type { Journal } from "../journal.ts";
@@ -87,7 +86,7 @@ export function environmentOf(
   return {
     ...withEnvironmentQualifiers(machine, profile === true ? [...saturated, { kind: "profiled" }] : saturated),
     faultlineVersion: version,
-    ...worded((wording) => ({ target: inWording(subject, wording).description })),
+    target: subject.description,
     build,
     ...(otherBuilds.length > 0 && { otherBuilds }),
     ...(buildName === undefined ? {} : { buildName }),

@@ -20,7 +20,6 @@ import { plural } from "../../model/format.ts";
 import { isDeclaredDisposable, isExternal, type Plan } from "../../model/plan.ts";
 import type { MachineEnvironment } from "../../model/samples.ts";
 import { securityLabels } from "../../model/security.ts";
-import { worded } from "../../model/wording.ts";
 import { logPatternsOf } from "../../plan/log-patterns.ts";
 import { CrashReasons } from "../../targets/crash-signature.ts";
 import type { Journal } from "../journal.ts";
@@ -62,8 +61,6 @@ export interface SystemUnderTest {
   readonly plan: Plan;
   /** Describes the cluster for the report. */
   readonly description: string;
-  /** The description to display. The stored one keeps its released wording, such as "1 members". */
-  readonly shown?: { readonly description?: string };
   readonly build: BuildIdentity;
   /** The builds that faults switch members to. Absent for an external cluster. */
   readonly otherBuilds?: readonly BuildIdentity[];
@@ -80,7 +77,7 @@ export type LogRecorder = Pick<Journal, "nowNs" | "record">;
 /** The number of log lines shown after an unplanned exit. */
 const LAST_LINES = 5;
 /** The storage of an external cluster cannot be measured. */
-const UNKNOWN_STORAGE = { filesystem: "unknown", fsyncP99Ns: null, warnings: [] } as const;
+const UNKNOWN_STORAGE = { filesystem: "unknown", fsyncP99Ns: null } as const;
 
 /**
  * Launches the cluster in the run folder, and records each start, unrequested exit and logged failure in the journal.
@@ -97,9 +94,7 @@ export async function launchMembers(
   const onBroken = (reason: string): void => journal?.record({ atNs: journal.nowNs(), kind: "harness-broke", reason });
   const { cluster, apps, machine, runsAs } = await runtime.launch(folder, prng.uint32(), { onBroken });
   if (journal !== undefined) recordMembers(cluster, folder, journal);
-  const { length } = cluster.members;
-  const label = { stored: runtime.label, shown: labelWithOrigin(runtime.label, runtime.identity) };
-  const size = { stored: `${length} members`, shown: plural(length, "member") };
+  const label = labelWithOrigin(runtime.label, runtime.identity);
   return {
     cluster,
     apps,
@@ -107,9 +102,7 @@ export async function launchMembers(
     network: networkOf(cluster.tls),
     tls: cluster.tls,
     plan,
-    ...worded((wording) => ({
-      description: [label[wording], size[wording], runsAs, ...securityLabels(plan)].join(", "),
-    })),
+    description: [label, plural(cluster.members.length, "member"), runsAs, ...securityLabels(plan)].join(", "),
     build: runtime.identity,
     otherBuilds: [...runtime.builds.others.values()].map(({ identity }) => identity),
     buildName: runtime.label,

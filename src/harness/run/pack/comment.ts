@@ -9,7 +9,6 @@ import { failuresIn, isFailure } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Environment } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
-import { asShown } from "../../model/wording.ts";
 import { BUILT_IN } from "../../registry.ts";
 import { knownBugText, verdictHead } from "../../report/run/verdict-head.ts";
 import { redact } from "../../secrets/known.ts";
@@ -48,8 +47,8 @@ interface PackedRun {
 export function packComment(run: PackedRun): string {
   const { plan, verdict, divergence, circumstances, events, environment, rates, needsTrust } = run;
   const reported = withoutDoubts(verdict);
-  // The headline stays that of the run's other outputs. Only the stored one says that a run is inconclusive.
-  const { headline } = verdict.outcome.status === "INCONCLUSIVE" ? verdict : asShown(reported);
+  // The comment has no status beside its headline.
+  const headline = verdict.outcome.status === "INCONCLUSIVE" ? `Inconclusive: ${verdict.headline}` : reported.headline;
   const { proof } = verdictHead({ ...reported, ...(divergence && { divergence }) }, "see x-evidence");
   const bugs = (verdict.knownBugs ?? []).map((bug) => knownBugText(bug, verdict));
   const expected = new Set(failuresIn(verdict.outcome.reasons).map(expectation));
@@ -104,7 +103,7 @@ function versionLines({ target }: Plan, environment: Environment): readonly stri
   const commit = build === undefined ? null : commitText(build);
   const modifications = modificationsOf(target, build);
   return [
-    `${asShown(environment).target}, on ${platform}${commit === null ? "" : `; commit ${commit}`}`,
+    `${environment.target}, on ${platform}${commit === null ? "" : `; commit ${commit}`}`,
     modifications.length === 0
       ? "faultline did not modify the build."
       : `The build is modified: it has ${modifications.join("; ")}.`,

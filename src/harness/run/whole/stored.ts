@@ -4,10 +4,9 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { OnProgress } from "../../checks/progress.ts";
 import { amendVerdict } from "../../checks/verdict.ts";
+import { KILLED } from "../../model/doubts.ts";
 import { ABOUT_RUN } from "../../model/outcome.ts";
-import { doubtPrefix, KILLED } from "../../model/released.ts";
 import type { Verdict } from "../../model/verdict.ts";
-import { worded } from "../../model/wording.ts";
 import type { Registry } from "../../registry.ts";
 import { readRun, samplesToEvaluate } from "../../stored/read-run.ts";
 import {
@@ -53,7 +52,6 @@ export async function checkWholeRun(folder: string, registry: Registry, onProgre
 async function checkWithoutSamples(folder: string, registry: Registry, onProgress?: OnProgress): Promise<Verdict> {
   const verdict = await checkHistory(historyOf(folder), registry, { onProgress });
   if (verdict.outcome.status !== "PASS" || !existsSync(join(folder, RUN_FILES.plan))) return verdict;
-  const text = `${join(folder, RUN_FILES.samples)} is missing, so crashes, liveness and thresholds were not checked`;
-  const texts = worded((wording) => ({ summary: doubtPrefix(wording) + text }));
-  return amendVerdict(verdict, [{ ...ABOUT_RUN, kind: "inconclusive", cause: "no-result", ...texts }]);
+  const summary = `${join(folder, RUN_FILES.samples)} is missing, so crashes, liveness and thresholds were not checked`;
+  return amendVerdict(verdict, [{ ...ABOUT_RUN, kind: "inconclusive", cause: "no-result", summary }]);
 }

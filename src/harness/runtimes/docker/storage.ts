@@ -10,7 +10,7 @@ import {
   syncQuantiles,
 } from "../../host/environment.ts";
 import { isInContainer, procFile } from "../../host/pid.ts";
-import { withEnvironmentQualifiers } from "../../model/released.ts";
+import { withEnvironmentQualifiers } from "../../model/qualifiers.ts";
 import { type Engine, engineErrorText } from "./engine/engine.ts";
 import { DATA_DIR } from "./topology.ts";
 

@@ -27,8 +27,9 @@ import { ACCOUNT_ENTRY, EPOCH_FACTS } from "../formats/samples.ts";
 import { EPOCH_RESULT } from "../formats/verdict.ts";
 import { HistoryError, linesOf, parseLine } from "../reader.ts";
 import { isUnfinished, jsonLines, RUN_FILES, readJson, readLines, writeAccount } from "../run-files.ts";
+import { typedEvidence } from "../upgrade/causes.ts";
 import { withToleratedFacts } from "../upgrade/facts.ts";
-import { withShownSummary, withShownTexts } from "../upgrade/wording.ts";
+import { rewordedCheck } from "../upgrade/wording.ts";
 
 const FACTS_FILE = "epoch.json";
 const CARRY_FILE = "carry.json.gz";
@@ -185,8 +186,8 @@ export async function* readEpochResults(folder: string): AsyncGenerator<StoredEp
     if (epoch === 0) continue;
     const result = parseStored(line, EPOCH_RESULT, `${path}:${number}`);
     if ((result.epoch ?? epoch) !== epoch) throw missingResultError(folder, epoch);
-    const checks = result.checks.map(withShownSummary).map(withToleratedFacts);
-    yield { ...result, checks, liveness: result.liveness.map(withShownTexts) };
+    const checks = result.checks.map(rewordedCheck).map(withToleratedFacts);
+    yield { ...result, checks, liveness: result.liveness.map(typedEvidence) };
   }
 }
 

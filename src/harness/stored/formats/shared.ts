@@ -21,7 +21,6 @@ export const UNIT: Format<MetricUnit> = format(
 );
 export const COMPARISON: Format<Threshold["comparison"]> = format(z.enum(["<", "<=", ">", ">="]));
 export const WINDOW: Format<WindowSummary["name"]> = format(z.enum(["before", "during", "after"]));
-export const SHOWN_HEADLINE: Format<{ readonly headline?: string }> = format(z.object({ headline: text.optional() }));
 export const BUILD: Format<BuildIdentity> = format(
   z.object({
     version: text,
@@ -105,16 +104,12 @@ const evidence = z.object({
   example: text.optional(),
   missing: z.literal("restore-program").optional(),
   isOfPreviousBuild: z.literal(true).optional(),
-  stuck: text.optional(),
   window: z.object({ startNs: number, endNs: number }).optional(),
   coverage: coverage.optional(),
   advice: text.optional(),
   isRemark: z.literal(true).optional(),
   asCaveat: z.enum(CAVEAT_NAMES).optional(),
   qualifiers: z.array(VALUE_QUALIFIER).optional(),
-  shown: z.object({ subject: text.optional(), summary: text.optional(), details: texts.optional() }).optional(),
-  caveats: texts.optional(),
-  rewording: z.object({ stored: text, shown: text }).optional(),
   waived: z.object({ by: z.enum(WAIVER_NAMES), kind, count: number.optional() }).optional(),
 });
 

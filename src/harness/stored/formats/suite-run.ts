@@ -5,7 +5,7 @@ import { CHANGE_KINDS } from "../../model/fit.ts";
 import type { EntryComparison, SuiteHost, SuiteMetric, SuiteRun } from "../../model/suite-run.ts";
 import { type Format, fileName, format, innerPath, number, text, texts, timestamp } from "./format.ts";
 import { VALUE_QUALIFIER } from "./qualifiers.ts";
-import { BUILD, COMPARISON, EVIDENCE, OUTCOME, SHOWN_HEADLINE, UNIT } from "./shared.ts";
+import { BUILD, COMPARISON, EVIDENCE, OUTCOME, UNIT } from "./shared.ts";
 
 const host = z.object({ cpu: text, cores: number, node: text, filesystem: text, usableCores: number.optional() });
 const probe = z.object({ name: text, beforeNs: number, afterNs: number, ratio: number.nullable() });
@@ -31,7 +31,6 @@ const otherRuns = z.array(
     seed: number,
     tookMs: number,
     headline: text,
-    shown: SHOWN_HEADLINE.optional(),
     report: innerPath.nullable(),
   }),
 );
@@ -92,7 +91,6 @@ const entry = z.object({
   outcome: z.enum(["passed", "failed", "known", "inconclusive", "skipped"]),
   exitCode: z.int(),
   headline: text,
-  shown: SHOWN_HEADLINE.optional(),
   command: text,
   report: innerPath.nullable(),
   changes: z.array(z.object({ kind: z.enum(CHANGE_KINDS), name: text, becomes: text.optional() })).optional(),

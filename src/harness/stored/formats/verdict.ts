@@ -10,7 +10,7 @@ import { DEVIATIONS } from "../../model/store-traits.ts";
 import { WAIVER_NAMES } from "../../policy/waivers.ts";
 import type { StoredVerdict } from "../upgrade/causes.ts";
 import { type Format, format, number, numbers, text, texts } from "./format.ts";
-import { COMPARISON, EVIDENCE, FAILURE, OUTCOME, SHOWN_HEADLINE, TRAITS, UNIT, WINDOW } from "./shared.ts";
+import { COMPARISON, EVIDENCE, FAILURE, OUTCOME, TRAITS, UNIT, WINDOW } from "./shared.ts";
 
 const verdict = z.enum(["valid", "invalid", "unknown"]);
 
@@ -67,7 +67,6 @@ const check = z.object({
   cause: z.enum(DOUBT_CAUSES).optional(),
   doubt: z.object({ cause: z.enum(DOUBT_CAUSES), text }).optional(),
   summary: text,
-  shown: z.object({ summary: text.optional() }).optional(),
   findings: z.array(finding),
   findingsTotal: number,
   unlisted: z.array(finding.pick({ rule: true, class: true, variant: true })).optional(),
@@ -174,7 +173,6 @@ export const VERDICT: Format<StoredVerdict> = format(
     verdict,
     outcome: OUTCOME.optional(),
     headline: text,
-    shown: SHOWN_HEADLINE.optional(),
     exitCode: z.int(),
     interrupted: z.boolean(),
     crashed: texts.optional(),

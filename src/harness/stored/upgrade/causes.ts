@@ -28,7 +28,7 @@ import {
   withVerdictFacts,
 } from "./facts.ts";
 import { typedMetric, withTypedCaveats } from "./qualifiers.ts";
-import { withShownHeadline, withShownSummary, withShownTexts } from "./wording.ts";
+import { rewordedCheck, rewordedEvidence, rewordedHeadline } from "./wording.ts";
 
 /** Releases up to 2d1094b stored no outcome. */
 export type StoredVerdict = Omit<Verdict, "outcome"> & Partial<Pick<Verdict, "outcome">>;
@@ -67,10 +67,11 @@ const DOUBT_PATTERNS: readonly (readonly [RegExp, DoubtCause])[] = [
 ];
 
 export function typedVerdict(verdict: StoredVerdict): Verdict {
-  const outcome = mapEvidence(verdict.outcome ?? outcomeOfExitCode(verdict), typedEvidence);
+  const stored = verdict.outcome ?? outcomeOfExitCode(verdict);
+  const outcome = mapEvidence(stored, typedEvidence);
   const checks = verdict.checks.map(typedCheck);
   const typed = withVerdictFacts({ ...verdict, outcome: withFailures(outcome, verdict), checks });
-  return withShownHeadline(typed, outcome.reasons);
+  return rewordedHeadline(typed, stored.reasons);
 }
 
 /** The exit code is the only evidence, so it carries all of the run's failures. */
@@ -96,33 +97,35 @@ export function evidenceOfExitCode({
 
 /** The evidence of one run, with the source that its subject names and, for a doubt, its cause. */
 export function typedEvidence(evidence: Evidence): Evidence {
-  return withEvidenceFacts(withCauseAndCaveats(withSource(evidence)));
+  return withCauseAndCaveats(withEvidenceFacts(withSource(evidence)));
 }
 
 /** A suite run with the causes of its doubts, and the qualifiers of its values. */
 export function typedSuiteRun(suiteRun: SuiteRun): SuiteRun {
   const { outcome, runs } = suiteRun;
-  const typed = (evidence: Evidence): Evidence => withSeriesFacts(withCauseAndCaveats(evidence), runs);
+  const typed = (evidence: Evidence): Evidence => withCauseAndCaveats(withSeriesFacts(evidence, runs));
   return {
-    ...suiteRun,
+    ...rewordedHeadline(suiteRun, outcome?.reasons),
     ...(outcome === undefined ? {} : { outcome: mapEvidence(outcome, typed) }),
     runs: runs.map(typedEntry),
   };
 }
 
 function typedEntry(entry: SuiteEntry): SuiteEntry {
-  const { evidence, figures, noisyFigures, superseded } = entry;
+  const { evidence, figures, noisyFigures, superseded, previous } = entry;
   return {
-    ...withShownHeadline(withIssues(entry), evidence),
+    ...rewordedHeadline(withIssues(entry), evidence),
     figures: figures.map(typedMetric),
     ...(noisyFigures && { noisyFigures: noisyFigures.map(typedMetric) }),
     ...(evidence && { evidence: evidence.map(withCauseAndCaveats) }),
-    ...(superseded && { superseded: superseded.map((run) => withShownHeadline(run, evidence)) }),
+    ...(superseded && { superseded: superseded.map((run) => rewordedHeadline(run, evidence)) }),
+    ...(previous && { previous: { ...previous, runs: previous.runs.map((run) => rewordedHeadline(run)) } }),
   };
 }
 
+/** This ends every upgrade of evidence, because it replaces the old sentences. */
 function withCauseAndCaveats(evidence: Evidence): Evidence {
-  return withExample(withShownTexts(withTypedCaveats(withCause(evidence))));
+  return withExample(rewordedEvidence(withTypedCaveats(withCause(evidence))));
 }
 
 function withCause(evidence: Evidence): Evidence {
@@ -144,7 +147,7 @@ function withSource(evidence: Evidence): Evidence {
 
 function typedCheck(result: CheckResult): CheckResult {
   const doubt = result.verdict === "unknown" ? { cause: causeOfSummary(result.summary) } : {};
-  return { ...doubt, ...withRules(withShownSummary(result)) };
+  return { ...doubt, ...withRules(rewordedCheck(result)) };
 }
 
 export function typedEvent(event: StoredEvent): RunEvent {

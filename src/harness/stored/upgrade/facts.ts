@@ -10,7 +10,6 @@ import { type Evidence, mapEvidence, type Outage } from "../../model/outcome.ts"
 import type { Environment } from "../../model/samples.ts";
 import type { SuiteEntry } from "../../model/suite-run.ts";
 import type { CheckResult, Finding, Verdict } from "../../model/verdict.ts";
-import { asShown } from "../../model/wording.ts";
 
 /** Where an outage's text lists the members that failed. It also names others, such as those that a fault took out. */
 const FAILING_MEMBERS: readonly RegExp[] = [
@@ -79,13 +78,14 @@ const RUN_COUNT = /(?<=^|: )In \d+ of [\d,]+ runs?(?:, for example)?: /;
 
 export function withIssues(entry: SuiteEntry): SuiteEntry {
   if (entry.issues !== undefined || entry.outcome === "passed") return entry;
-  const issues = entry.headline.match(ISSUE);
+  // Only later releases quote the user's reason, which may mention any issue, and those store the entry's own.
+  const issues = entry.headline.includes("; reason: ") ? null : entry.headline.match(ISSUE);
   return issues === null ? entry : { ...entry, issues: [...issues] };
 }
 
-/** `evidence` must have its shown texts. */
+/** `evidence` must already be reworded. */
 export function withExample(evidence: Evidence): Evidence {
-  const { summary } = asShown(evidence);
+  const { summary } = evidence;
   return RUN_COUNT.test(summary) ? { example: summary.replace(RUN_COUNT, ""), ...evidence } : evidence;
 }
 

@@ -4,19 +4,28 @@
  */
 import { withSaturationCauses } from "../../metrics/limits.ts";
 import type { Evidence } from "../../model/outcome.ts";
-import { type EnvironmentQualifier, PLAIN_QUALIFIERS, type ValueQualifier } from "../../model/qualifiers.ts";
-import { environmentFields, PHRASES, qualifierText } from "../../model/released.ts";
+import { type EnvironmentQualifier, qualifiersField, type ValueQualifier } from "../../model/qualifiers.ts";
 import type { Environment, Samples } from "../../model/samples.ts";
 import type { SuiteMetric } from "../../model/suite-run.ts";
 import { withPath } from "./facts.ts";
-import { withShownTarget } from "./wording.ts";
+import { FORMER_SHARED_NODE, formerFieldsOf, rewordedEnvironment } from "./wording.ts";
 
-const WITHOUT_NUMBERS: readonly ValueQualifier[] = [
-  // Those releases had one sentence for a saturated generator, whatever the cause.
-  ...PLAIN_QUALIFIERS.filter((kind) => kind !== "generator-lacked-cpu").map((kind) => ({ kind })),
-  { kind: "host-stall", isMostOfInterval: false },
-  { kind: "host-stall", isMostOfInterval: true },
-];
+const PHRASES: ReadonlyMap<string, ValueQualifier> = new Map<string, ValueQualifier>([
+  ["stalls of the host affected most of its interval", { kind: "host-stall", isMostOfInterval: true }],
+  [
+    "its interval also had a stall of the host, which need not be the cause",
+    { kind: "host-stall", isMostOfInterval: false },
+  ],
+  ["the load generator's scheduling delay may be 10 % or more of it", { kind: "generator-late" }],
+  ["a lower bound, because the load generator was saturated", { kind: "generator-saturated" }],
+  ["the run used all cores, so requests waited for one", { kind: "all-cores" }],
+  ["the members were still warming up", { kind: "warming-up" }],
+  ["a lower bound", { kind: "lower-bound" }],
+  [
+    "the builds did unlike work, because their leaders were in different sites or only one changed its leader",
+    { kind: "unlike-leaders" },
+  ],
+]);
 
 const WARNINGS: readonly (readonly [RegExp, (first: string, second: string) => EnvironmentQualifier])[] = [
   [
@@ -41,15 +50,13 @@ const WARNINGS: readonly (readonly [RegExp, (first: string, second: string) => E
 ];
 
 export function typedSamples(samples: Samples): Samples {
-  const environment = typedEnvironment(samples.environment);
-  return environment === samples.environment ? samples : withSaturationCauses({ ...samples, environment });
+  const typed = { ...samples, environment: typedEnvironment(samples.environment) };
+  return samples.environment.qualifiers === undefined ? withSaturationCauses(typed) : typed;
 }
 
 export function typedEnvironment(stored: Environment): Environment {
-  const environment = withShownTarget(withPath(stored));
-  const { qualifiers, warnings } = environment;
-  if (qualifiers !== undefined || warnings.length === 0) return environment;
-  return { ...environment, ...environmentFields(warnings.map(qualifierOfWarning)), warnings };
+  const { warnings = [] } = formerFieldsOf(stored);
+  return rewordedEnvironment({ ...qualifiersField(warnings.map(qualifierOfWarning)), ...withPath(stored) });
 }
 
 export function typedMetric(metric: SuiteMetric): SuiteMetric {
@@ -59,8 +66,9 @@ export function typedMetric(metric: SuiteMetric): SuiteMetric {
 }
 
 export function withTypedCaveats(evidence: Evidence): Evidence {
-  const { subject, kind, qualifiers, caveats } = evidence;
-  if (kind === "warning" && subject === PHRASES.sharedNode.stored) return { ...evidence, asCaveat: "shared-node" };
+  const { subject, kind, qualifiers } = evidence;
+  const { caveats } = formerFieldsOf(evidence);
+  if (kind === "warning" && subject === FORMER_SHARED_NODE) return { ...evidence, asCaveat: "shared-node" };
   if (qualifiers !== undefined || caveats === undefined) return evidence;
   return { ...evidence, qualifiers: caveats.map(qualifierOfPhrase) };
 }
@@ -68,7 +76,7 @@ export function withTypedCaveats(evidence: Evidence): Evidence {
 function qualifierOfPhrase(text: string): ValueQualifier {
   // Its durations were rounded for display.
   if (text.startsWith("it covers only the first ")) return { kind: "legacy", text, of: "before-faults" };
-  return WITHOUT_NUMBERS.find((qualifier) => qualifierText(qualifier) === text) ?? { kind: "legacy", text };
+  return PHRASES.get(text) ?? { kind: "legacy", text };
 }
 
 function qualifierOfWarning(text: string): EnvironmentQualifier {

@@ -133,8 +133,7 @@ export function withFailoverRequired(attempt: Attempt, demand: FailoverDemand): 
   const doubt: Evidence = { subject: "failover", kind: "inconclusive", cause: "no-failover", summary };
   const evidence = [...attempt.evidence, doubt];
   if (attempt.exitCode !== EXIT.pass) return { ...attempt, evidence };
-  const { shown: _, ...rest } = attempt;
-  return { ...rest, evidence, exitCode: EXIT.inconclusive, headline: summary };
+  return { ...attempt, evidence, exitCode: EXIT.inconclusive, headline: summary };
 }
 
 /** Whether the entry leaves the timing to the suite. A fault may have been left out, or moved to another member. */

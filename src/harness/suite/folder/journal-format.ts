@@ -4,7 +4,7 @@ import type { OwnerProcess } from "../../host/owner.ts";
 import { DOUBT_CAUSES } from "../../model/doubts.ts";
 import type { SuiteHost } from "../../model/suite-run.ts";
 import { type Format, fileName, format, number, text, texts, timestamp } from "../../stored/formats/format.ts";
-import { BUILD, EVIDENCE, FAILURE, SHOWN_HEADLINE } from "../../stored/formats/shared.ts";
+import { BUILD, EVIDENCE, FAILURE } from "../../stored/formats/shared.ts";
 import { ENTRY_COMPARISON, HOST, SUITE_METRIC } from "../../stored/formats/suite-run.ts";
 import type { Attempt } from "../attempt.ts";
 import { PARTS } from "../entry.ts";
@@ -69,7 +69,6 @@ const attempt = z.object({
   tookMs: number,
   exitCode: z.int(),
   headline: text,
-  shown: SHOWN_HEADLINE.optional(),
   command: text,
   version: text.nullable(),
   build: BUILD.nullish(),

@@ -12,7 +12,7 @@ import { parseAppended } from "../../stored/formats/format.ts";
 import { evidenceOfExitCode, typedEvidence } from "../../stored/upgrade/causes.ts";
 import { typedMetric } from "../../stored/upgrade/qualifiers.ts";
 import { standardEntry } from "../../stored/upgrade/spellings.ts";
-import { withShownHeadline } from "../../stored/upgrade/wording.ts";
+import { rewordedHeadline } from "../../stored/upgrade/wording.ts";
 import type { Attempt } from "../attempt.ts";
 import type { ProbeTimes } from "../run/host-probes.ts";
 import { JOURNAL_LINE, type JournalHeader, type JournalLine, type StoredAttempt } from "./journal-format.ts";
@@ -141,7 +141,7 @@ function linesOf(file: ConfinedPath): readonly JournalLine[] {
 function attemptOf(stored: StoredAttempt): Attempt {
   const { evidence = stored.exitCode === EXIT.pass ? [] : [evidenceOfExitCode(stored)] } = stored;
   const typed = { ...stored, evidence: evidence.map(typedEvidence), figures: stored.figures.map(typedMetric) };
-  return withShownHeadline({ build: null, rules: {}, crashes: [], ...typed }, evidence);
+  return rewordedHeadline({ build: null, rules: {}, crashes: [], ...typed }, evidence);
 }
 
 /** Appends a line to the journal. The newline comes first, to terminate a previous line that may be torn. */

@@ -6,10 +6,9 @@ import { groupBy } from "../../../base/group-by.ts";
 import { namedPrng } from "../../../base/named-prng.ts";
 import { failureKey } from "../../model/failure.ts";
 import { NEWEST_ETCD } from "../../model/newest-etcd.ts";
-import type { Evidence } from "../../model/outcome.ts";
+import { type Evidence, withSuffix } from "../../model/outcome.ts";
 import type { PlanFlags } from "../../model/plan.ts";
 import type { Shard } from "../../model/suite-run.ts";
-import { amended } from "../../model/wording.ts";
 import { parseTarget } from "../../plan/target.ts";
 import { affects, BUGS, findBug } from "../../policy/known-issues.ts";
 import { matchesAny } from "../../policy/match.ts";
@@ -112,7 +111,7 @@ function withPreviousBugs(attempt: Attempt, entry: BugPlan, builds: BuildFacts):
     const hasUnknownCrash = found.kind === "crash" && attempt.crashes.includes(null);
     if (bugs.length === 0 || hasUnknownCrash || !bugs.every((id) => id !== undefined)) return found;
     const issues = [...new Set(bugs)];
-    const named = amended(found, ({ summary }) => ({ summary: `${summary} (known, issue ${issues.join(", ")})` }));
+    const named = withSuffix(found, ` (known, issue ${issues.join(", ")})`);
     return waive("known-bug", { ...named, issues });
   });
   const hasOnlyKnownCrashes =

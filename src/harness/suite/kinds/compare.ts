@@ -103,7 +103,7 @@ async function readComparison(report: Comparison, base: Attempt, run: EndedRun<C
     comparison,
     ...(bisectEnds !== null && { bisectEnds }),
     headline: report.headline,
-    ...(report.shown && { shown: report.shown }),
+
     version: report.b.label,
     build: report.b.build,
     bothBuilds: [report.a.build, report.b.build],

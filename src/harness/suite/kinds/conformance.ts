@@ -91,7 +91,7 @@ function rowsOf({ outcome, report, targets }: ConformanceReport): Partial<Attemp
   const bothBuilds = targets[0]?.differential?.builds;
   return {
     ...(bothBuilds && { bothBuilds }),
-    headline: headlineOf(outcome, `Rows: ${[...targets.map(countsText), ...compared].join("; ")}`, "stored"),
+    headline: headlineOf(outcome, `Rows: ${[...targets.map(countsText), ...compared].join("; ")}`),
     folder: report === null ? null : basename(dirname(report)),
   };
 }

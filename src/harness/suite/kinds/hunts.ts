@@ -3,7 +3,6 @@ import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { headlineOf } from "../../model/outcome.ts";
 import { withProxies } from "../../model/proxies.ts";
-import { worded } from "../../model/wording.ts";
 import { kindOf } from "../../run/launch/extra-targets.ts";
 import { requireConfined } from "../../stored/confined-path.ts";
 import { newestHuntPage } from "../../stored/hunt-files.ts";
@@ -76,7 +75,7 @@ function findingsOf({ outcome, kinds, groups }: HuntReport): Partial<Attempt> {
     symptoms.flatMap(({ failure, isWaived }) => (isWaived ? [] : failure)),
   ]);
   return {
-    ...worded((wording) => ({ headline: headlineOf(outcome, "Nothing found", wording) })),
+    headline: headlineOf(outcome, "Nothing found"),
     broken: [...new Set(kinds.flatMap(({ cause }) => (cause.kind === "violation" ? [cause.check] : [])))],
     causes: Object.fromEntries(causes),
   };

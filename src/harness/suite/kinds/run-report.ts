@@ -51,7 +51,7 @@ function factsOf({ samples, verdict, figures }: RunReport, { entry, folder }: En
     status === "FAIL" && reasons.some(({ cause }) => cause === "ended-early" || cause === "fault-unverified");
   return {
     headline: verdict.headline,
-    ...(verdict.shown && { shown: verdict.shown }),
+
     version: buildName,
     build,
     folder: verdict.run,

@@ -7,7 +7,6 @@ import { formatMetric, plural } from "../../model/format.ts";
 import { splitMetricName } from "../../model/metric.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { PairedMetric, PreviousBuild } from "../../model/suite-run.ts";
-import { inWording, type Wording, worded } from "../../model/wording.ts";
 import { metricPhrase } from "../../report/text/metric-change.ts";
 import type { Attempt } from "../attempt.ts";
 import { onSharedNode } from "../result/noise.ts";
@@ -34,31 +33,28 @@ export function previousEvidence(runs: BothBuilds, against: string, whyNotRun: s
   if (state === "no-worse") return [...unconfirmed(pairs, against), ...warnings];
   if (state === "worse") {
     assert(names.length > 0 && pairs.length === PAIRS, "a failure is confirmed by every pair", { pairs: pairs.length });
-    const texts = worded((wording) => ({
-      summary: `Grossly worse than the previous build in ${PAIRS} of ${PAIRS} runs: ${worstText(names, pairs, against, wording)}`,
-    }));
-    const failure: Evidence = { subject, kind: "regression", ...texts, details };
+    const summary = `Grossly worse than the previous build in ${PAIRS} of ${PAIRS} runs: ${worstText(names, pairs, against)}`;
+    const failure: Evidence = { subject, kind: "regression", summary, details };
     const isNoisy = runs.ended.some((run) => run.isNoisy === true);
     return [isNoisy ? onSharedNode(failure) : failure, ...warnings];
   }
-  const open = (wording: Wording): string =>
-    names.length === 0 ? `Not compared with ${against}` : `${worstText(names, pairs, against, wording)}; not confirmed`;
-  const inconclusive = (cause: "not-comparable" | "too-few-runs", reason: (wording: Wording) => string): Evidence => ({
+  const open =
+    names.length === 0 ? `Not compared with ${against}` : `${worstText(names, pairs, against)}; not confirmed`;
+  const inconclusive = (cause: "not-comparable" | "too-few-runs", reason: string): Evidence => ({
     subject,
     kind: "inconclusive",
     cause,
-    ...worded((wording) => ({ summary: `${open(wording)}: ${reason(wording)}` })),
+    summary: `${open}: ${reason}`,
     details,
   });
   if (state === "no-baseline") {
     const last = runs.previous.at(-1);
     assert(last !== undefined, "the previous build is given up only after a run");
-    const doubt = inconclusive("not-comparable", (wording) => whyNoBaseline(runs, last, pairs, wording));
+    const doubt = inconclusive("not-comparable", whyNoBaseline(runs, last, pairs));
     return [wasOnlySlowed(last) || isOnlyStalled(last) ? { ...doubt, advice: STALLED_ADVICE } : doubt];
   }
-  if (state === "not-measured-again")
-    return [inconclusive("not-comparable", () => "a later pair of runs lacks that metric")];
-  return [inconclusive("too-few-runs", () => whyNotRun)];
+  if (state === "not-measured-again") return [inconclusive("not-comparable", "a later pair of runs lacks that metric")];
+  return [inconclusive("too-few-runs", whyNotRun)];
 }
 
 /** What the headline of an entry that passed says about the comparison. Empty if there was none. */
@@ -89,9 +85,9 @@ export function previousBuildOf(
   };
 }
 
-function whyNoBaseline({ previous }: BothBuilds, last: Attempt, pairs: Pairs, wording: Wording): string {
+function whyNoBaseline({ previous }: BothBuilds, last: Attempt, pairs: Pairs): string {
   if (previous.filter(isBaseline).length > pairs.length) return "the runs share no interval with enough requests";
-  const reason = wasOnlySlowed(last) ? "the host stalled" : inWording(last, wording).headline;
+  const reason = wasOnlySlowed(last) ? "the host stalled" : last.headline;
   return `the previous build gave no baseline in ${plural(previous.length - pairs.length, "run")}: ${reason}`;
 }
 
@@ -104,10 +100,8 @@ function unconfirmed(pairs: Pairs, against: string): readonly Evidence[] {
   const names = notCleared(earlier);
   if (names.length === 0) return [];
   const worse = valuesOf(names[0] as string, earlier).length;
-  const texts = worded((wording) => ({
-    summary: `Worse than the previous build in only ${worse} of ${pairs.length} runs: ${worstText(names, earlier, against, wording)}`,
-  }));
-  return [{ subject, kind: "warning", ...texts, details: valueLines(names, pairs, against) }];
+  const summary = `Worse than the previous build in only ${worse} of ${pairs.length} runs: ${worstText(names, earlier, against)}`;
+  return [{ subject, kind: "warning", summary, details: valueLines(names, pairs, against) }];
 }
 
 /** The previous build's failures are not the target's, but the reader must know what the limits came from. */
@@ -115,10 +109,8 @@ function failedBaselines({ previous }: BothBuilds, pairs: Pairs, against: string
   const failed = previous.find(({ exitCode }) => exitCode !== EXIT.pass);
   if (failed === undefined || pairs.length === 0) return [];
   const fate = isBaseline(failed) ? "was compared all the same" : "was left out";
-  const texts = worded((wording) => ({
-    summary: `A run on ${against} did not pass, and ${fate}: ${inWording(failed, wording).headline}`,
-  }));
-  return [{ subject, kind: "warning", ...texts, details: [`previous build: ${failed.command}`] }];
+  const summary = `A run on ${against} did not pass, and ${fate}: ${failed.headline}`;
+  return [{ subject, kind: "warning", summary, details: [`previous build: ${failed.command}`] }];
 }
 
 /** Names the intervals of which nothing was compared, such as that of a fault which only one build took. */
@@ -137,12 +129,11 @@ function missingIntervals({ ended, previous }: BothBuilds, [pair]: Pairs, agains
 }
 
 /** The first metric, with both builds' values in the last pair. */
-function worstText([name, ...others]: readonly string[], pairs: Pairs, against: string, wording: Wording): string {
+function worstText([name, ...others]: readonly string[], pairs: Pairs, against: string): string {
   const metric = name === undefined ? undefined : valuesOf(name, pairs).at(-1);
   assert(metric !== undefined, "a worse metric has values", { name });
   const more = others.length === 0 ? "" : `, and ${plural(others.length, "other metric")}`;
-  const title = wording === "stored" ? metric.name : metricPhrase(metric.name);
-  return `${title} is ${textOf([metric], "value")} (${textOf([metric], "previous")} on ${against})${more}`;
+  return `${metricPhrase(metric.name)} is ${textOf([metric], "value")} (${textOf([metric], "previous")} on ${against})${more}`;
 }
 
 function valueLines(names: readonly string[], pairs: Pairs, against: string): readonly string[] {

@@ -4,7 +4,6 @@ import { DOUBTS } from "../../model/doubts.ts";
 import { SIGNAL_EXITS } from "../../model/exit.ts";
 import { type Evidence, headlineOf, withPrefix } from "../../model/outcome.ts";
 import type { EntryComparison } from "../../model/suite-run.ts";
-import { worded } from "../../model/wording.ts";
 import { waive } from "../../policy/waivers.ts";
 import type { Attempt } from "../attempt.ts";
 import { comparesPrevious, type EntrySpec } from "../entry.ts";
@@ -23,11 +22,11 @@ export function withPreviousFailures(attempt: Attempt, entry: EntrySpec, against
     return one.kind === "inconclusive" && one.cause === "no-result" ? [] : one;
   });
   const outcome = outcomeOfEntry(evidence);
-  const { shown: _, comparison, ...rest } = attempt;
+  const { comparison, ...rest } = attempt;
   const regressions = comparison === undefined ? null : onlyRegressions(comparison);
   return {
     ...rest,
-    ...worded((wording) => ({ headline: headlineOf(outcome, attempt.headline, wording) })),
+    headline: headlineOf(outcome, attempt.headline),
     evidence,
     exitCode: outcome.exitCode,
     ...(regressions !== null && { comparison: regressions }),

@@ -16,7 +16,6 @@ import {
 } from "../../metrics/trends/standing.ts";
 import { formatChange, formatMetric, plural } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
-import { rephrased } from "../../model/released.ts";
 import {
   type BaselineThreshold,
   type HistoryGate,
@@ -241,27 +240,14 @@ function regressionEvidence(
   regression: Regression,
   gate: HistoryGate,
 ): Evidence {
-  const { first, before, after } = regression;
-  const levels = `${levelText(regression, "before")} to ${levelText(regression, "after")}`;
-  const change = formatChange(after / before);
   const doubt = doubtText(regression);
-  const day = dateOf(first.suiteRun);
-  const unmeasured = unmeasuredText(run, series.metric, "stored");
-  const measured = unmeasured === null ? run : regression.latest.run;
-  const opening = unmeasured === null ? "Regression" : `${unmeasured}, so an earlier regression stays open`;
-  const finding = {
-    stored: `${opening} in ${series.metric} of ${runSubject(measured)}: ${change} (${levels})`,
-    shown: regressionHeadline(run, series.metric, regression),
-  };
+  const onset = `since ${dateOf(regression.first.suiteRun)}, ${onsetText(regression)}`;
+  const measured = unmeasuredText(run, series.metric) === null ? run : regression.latest.run;
   const evidence: Evidence = {
     subject: seriesSubject(series),
     kind: "regression",
     entry: { plan: series.plan, target: series.target },
-    ...rephrased(
-      finding,
-      (text, wording) =>
-        `${text} since ${day}, ${onsetText(regression)}${inheritanceText(regression)}${doubtText(regression, wording)}`,
-    ),
+    summary: `${regressionHeadline(run, series.metric, regression)} ${onset}${inheritanceText(regression)}${doubt}`,
     details: [
       acceptanceText({ ...series, target: measured.target }, levelStartOf(regression)),
       `repeat: ${measured.command}`,

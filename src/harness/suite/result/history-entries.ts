@@ -8,9 +8,8 @@ import { hashedBuildText } from "../../model/build.ts";
 import { EXIT } from "../../model/exit.ts";
 import { fitWarning, unfitText } from "../../model/fit.ts";
 import { ABOUT_RUN, about, type Evidence, headlineOf, sourceName } from "../../model/outcome.ts";
-import { evidenceFields } from "../../model/released.ts";
+import { qualifiersField } from "../../model/qualifiers.ts";
 import type { Shard, SuiteEntry, SupersededRun } from "../../model/suite-run.ts";
-import { amended, inWording, type Wording, worded } from "../../model/wording.ts";
 import { evidenceKey, mergeEvidence } from "../../policy/series.ts";
 import { covers, waive } from "../../policy/waivers.ts";
 import { isSourceTarget } from "../../targets/source/spec.ts";
@@ -128,7 +127,8 @@ function comparedEntry(job: Job, facts: SuiteRunFacts): SuiteEntry {
   const line = measuredEntry(job, job.ended, facts, [...previousEvidence(job, against, facts.whyNotRun), ...replaced]);
   const remark = line.outcome === "passed" ? previousRemark(job, against) : "";
   return {
-    ...amended(line, ({ headline }) => ({ headline: headline + remark })),
+    ...line,
+    headline: line.headline + remark,
     previous: previousBuildOf(job, against, facts.reportOf),
   };
 }
@@ -169,8 +169,8 @@ function thresholdEvidence(ended: readonly Attempt[]): readonly Evidence[] {
     const results = misses.flatMap(({ evidence }) => evidence.filter((one) => sourceName(one, "threshold") === text));
     const topic = {
       ...about("threshold", text),
-      ...evidenceFields(results.flatMap(({ qualifiers = [] }) => qualifiers)),
-      ...worded((wording) => ({ details: results.map((one) => inWording(one, wording).summary) })),
+      ...qualifiersField(results.flatMap(({ qualifiers = [] }) => qualifiers)),
+      details: results.map((one) => one.summary),
     };
     const summary = `${text}: missed in ${misses.length} of ${ended.length} runs`;
     if (misses.length >= MAJORITY) return results.length > 0 ? [{ ...topic, kind: "threshold", summary }] : [];
@@ -205,8 +205,7 @@ function entryOf(
   const { plan, target, version, build, seed, command, broken } = shown;
   const outcome = outcomeOfEntry(evidence);
   const known = evidence.filter(({ kind }) => kind === "known");
-  const ifPassed = (wording: Wording): string =>
-    known.map((one) => inWording(one, wording).summary).join("; ") || inWording(shown, wording).headline;
+  const ifPassed = known.map((one) => one.summary).join("; ") || shown.headline;
   const quoted = outcome.status === "PASS" ? known : outcome.reasons.slice(0, 1);
   const issues = [...new Set(quoted.flatMap((one) => one.issues ?? []))];
   const passed = known.length > 0 ? "known" : "passed";
@@ -228,7 +227,7 @@ function entryOf(
     command: commandAtCommit(command, target, build ?? undefined),
     outcome: ({ PASS: passed, FAIL: "failed", INCONCLUSIVE: "inconclusive" } as const)[outcome.status],
     exitCode: outcome.status === "PASS" && known.length > 0 ? shown.exitCode : outcome.exitCode,
-    ...worded((wording) => ({ headline: headlineOf(outcome, ifPassed(wording), wording) })),
+    headline: headlineOf(outcome, ifPassed),
     evidence: [...evidence, ...superseded.flatMap((attempt) => attempt.evidence)],
     ...(issues.length > 0 && { issues }),
     broken,
@@ -257,8 +256,8 @@ function comparisonField(
   return { comparison: { ...comparison, bisect, ...(canBePinned && { newPin: bisectEnds.bad }) } };
 }
 
-function supersededRun({ seed, tookMs, headline, shown }: Attempt, report: string | null): SupersededRun {
-  return { seed, tookMs, headline, ...(shown && { shown }), report };
+function supersededRun({ seed, tookMs, headline }: Attempt, report: string | null): SupersededRun {
+  return { seed, tookMs, headline, report };
 }
 
 function fingerprintField({ part, entry }: Job): Pick<SuiteEntry, "fingerprint"> {
@@ -321,16 +320,12 @@ function selfCheckEntry(job: Job, facts: SuiteRunFacts): SuiteEntry {
   const evidence =
     found === undefined ? [{ ...ABOUT_RUN, kind: "inconclusive", cause: "bug-undetected", summary } as const] : [];
   const line = entryOf(job, found ?? (ended.at(-1) as Attempt), ended, evidence, facts);
-  return amended({ ...line, broken: [] }, (_, wording) => ({
-    headline: found ? `The deliberate bug was detected: ${inWording(found, wording).headline}` : summary,
-  }));
+  return { ...line, broken: [], headline: found ? `The deliberate bug was detected: ${found.headline}` : summary };
 }
 
 /** Notes each known failure that did not occur, because its entry in the suite file may be out of date. */
 function withAbsentKnown(line: SuiteEntry, { known }: Suite): SuiteEntry {
   const absent = line.outcome === "passed" ? knownOf(known, line) : [];
   if (absent.length === 0) return line;
-  return amended(line, ({ headline }) => ({
-    headline: `${headline} (known failure not seen: ${absent.map(knownText).join("; ")})`,
-  }));
+  return { ...line, headline: `${line.headline} (known failure not seen: ${absent.map(knownText).join("; ")})` };
 }

@@ -17,9 +17,17 @@ import {
   type Violation,
 } from "../../model/failure.ts";
 import { harmField, harmRank } from "../../model/harm.ts";
-import { about, type Evidence, failuresIn, harmOf, isFailure, isOfLogs, sourceName } from "../../model/outcome.ts";
+import {
+  about,
+  type Evidence,
+  failuresIn,
+  harmOf,
+  isFailure,
+  isOfLogs,
+  sourceName,
+  withSuffix,
+} from "../../model/outcome.ts";
 import { withoutOfficial } from "../../model/plan.ts";
-import { amended } from "../../model/wording.ts";
 import { withDoubtsOfAccepted } from "../../policy/accepted-doubts.ts";
 import { harmOfFailures } from "../../policy/anomaly-classes.ts";
 import { watchRulesOf } from "../../policy/known-issues.ts";
@@ -130,7 +138,7 @@ function matchFinding(finding: Evidence, entries: readonly KnownFailure[], regis
   const unlisted = symptoms.filter((symptom) => !matches.some((entry) => coversFailure(entry, symptom, registry)));
   if (unlisted.length === 0) return asKnown(finding, matches);
   const note = `not listed as known: ${unlisted.map(failureText).join("; ")}`;
-  return { ...amended(finding, ({ summary }) => ({ summary: `${summary} (${note})` })), kind: severestKind(unlisted) };
+  return { ...finding, summary: `${finding.summary} (${note})`, kind: severestKind(unlisted) };
 }
 
 /** Whether the entry covers the failure. If a violation names no rule, the entry must cover all rules of its check. */
@@ -203,7 +211,7 @@ function matchViolation(
     // Rank by the unlisted failures only, so that a known lost write does not move a minor difference to the top.
     const harm = harmOfFailures(unlisted);
     const open = harmRank(harm) > harmRank(harmOf(violation)) ? { ...violation, ...harmField(harm) } : violation;
-    return [amended(open, (own) => ({ summary, details: [own.summary, ...(own.details ?? [])] }))];
+    return [{ ...open, summary, details: [open.summary, ...(open.details ?? [])] }];
   }
   const matches = entries.filter((entry) => found.some((failure) => coversFailure(entry, failure, registry)));
   const needsRule = rulesOfCheck(check, registry).length > 0 && !RULE_IS_OPTIONAL.includes(check);
@@ -268,13 +276,10 @@ export function asKnown(
   if (entries.length === 0) return failure;
   const issues = [...new Set(entries.flatMap(({ issue }) => issue ?? []))];
   const reasons = entries.flatMap(({ reason }) => reason || []);
-  const stored = issues.length === 0 ? "known" : `known, issue ${issues.join(", ")}`;
-  const note = { stored, shown: [stored, ...labelled("class", classes), ...labelled("reason", reasons)].join("; ") };
+  const known = issues.length === 0 ? "known" : `known, issue ${issues.join(", ")}`;
+  const note = [known, ...labelled("class", classes), ...labelled("reason", reasons)].join("; ");
   const linked = issues.length === 0 ? failure : { ...failure, issues: [...(failure.issues ?? []), ...issues] };
-  return waive(
-    "known-failure",
-    amended(linked, ({ summary }, wording) => ({ summary: `${summary} (${note[wording]})` })),
-  );
+  return waive("known-failure", withSuffix(linked, ` (${note})`));
 }
 
 function labelled(label: string, texts: readonly string[]): readonly string[] {

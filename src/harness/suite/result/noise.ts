@@ -1,8 +1,6 @@
 /** Timed runs on a node that other work shares: their measurements are shown, but decide nothing. */
 
-import { type Evidence, sourceName } from "../../model/outcome.ts";
-import { PHRASES } from "../../model/released.ts";
-import { amended } from "../../model/wording.ts";
+import { type Evidence, sourceName, withSuffix } from "../../model/outcome.ts";
 import { covers, waive } from "../../policy/waivers.ts";
 import type { Attempt } from "../attempt.ts";
 import { outcomeOfEntry } from "./outcome.ts";
@@ -27,8 +25,6 @@ export function asNoisy(attempt: Attempt): Attempt {
 
 /** Waives a result that depends on timing, and says why. */
 export function onSharedNode(evidence: Evidence): Evidence {
-  const explained = amended(evidence, ({ summary }, wording) => ({
-    summary: `${summary} (on a ${PHRASES.sharedNode[wording]})`,
-  }));
+  const explained = withSuffix(evidence, " (on a shared node)");
   return waive("noisy-node", explained);
 }

@@ -6,9 +6,8 @@ import { leftOutLimitsOf, type OpenLimit, openLimitsOf } from "../../metrics/tre
 import type { SeriesRun } from "../../metrics/trends/standing.ts";
 import { splitCostMetric } from "../../model/costs.ts";
 import { plural } from "../../model/format.ts";
-import type { Evidence } from "../../model/outcome.ts";
+import { type Evidence, withSuffix } from "../../model/outcome.ts";
 import type { HistoryGate, SuiteRun } from "../../model/suite-run.ts";
-import { worded } from "../../model/wording.ts";
 import { waive } from "../../policy/waivers.ts";
 import { repeatingCase } from "../../report/text/cost-changes.ts";
 import { openLimitSubject, openLimitText } from "../../report/text/open-limit.ts";
@@ -23,15 +22,10 @@ const OTHERS_MAX = 20;
 export function leftOutLimitWarning(current: SeriesRun, history: readonly SuiteRun[]): readonly Evidence[] {
   const [first, ...others] = leftOutLimitsOf(current, history);
   if (first === undefined) return [];
-  const texts = worded((wording) => {
-    const summary = openLimitText(first, wording);
-    if (others.length === 0) return { summary };
-    return {
-      summary: `${summary} (and ${plural(others.length, "other limit")})`,
-      details: others.slice(0, OTHERS_MAX).map((open) => openLimitText(open, wording)),
-    };
-  });
-  return [{ subject: "not compared", kind: "warning", ...texts }];
+  const warning = { subject: "not compared", kind: "warning", summary: openLimitText(first) } as const;
+  if (others.length === 0) return [warning];
+  const details = others.slice(0, OTHERS_MAX).map(openLimitText);
+  return [{ ...withSuffix(warning, ` (and ${plural(others.length, "other limit")})`), details }];
 }
 
 /** A limit that has failed in `current` is left out, because it is among the evidence of its entry. */
@@ -58,7 +52,7 @@ function evidenceOfLimit(open: OpenLimit): Evidence {
     subject,
     kind: "regression",
     entry: { plan, target },
-    ...worded((wording) => ({ summary: openLimitText(open, wording) })),
+    summary: openLimitText(open),
     details: [`repeat: ${repeat}`],
   };
 }

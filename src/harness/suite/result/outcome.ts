@@ -15,11 +15,10 @@ import {
   type Outcome,
   withPrefix,
 } from "../../model/outcome.ts";
-import { PHRASES } from "../../model/released.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
-import { type Wording, worded } from "../../model/wording.ts";
 import { evaluateSeries } from "../../policy/series.ts";
 import { waive } from "../../policy/waivers.ts";
+import { distinctWarnings } from "../../report/text/series-warnings.ts";
 
 /** The subject of the warnings about what a target promises less than the previous build. */
 export const CONCESSION_SUBJECT = "promise";
@@ -44,35 +43,28 @@ export function decideSuiteRun(
     [...expected, ...required.map(runSubject)],
     [...evidence, ...ofRuns, ...partialEvidence(suiteRun), ...unfitEvidence(suiteRun), ...noiseWarning(runs)],
   );
-  const warnings = outcome.notes.filter(({ kind }) => kind === "warning");
   return {
     ...suiteRun,
     exitCode: outcome.exitCode,
-    headline: suiteHeadline(runs, outcome, warnings.length, "stored"),
+    headline: suiteHeadline(runs, outcome),
     outcome,
   };
 }
 
-/** The stored headline counts all `warnings`, and the displayed one those that are displayed. */
-export function suiteHeadline(
-  runs: readonly SuiteEntry[],
-  outcome: Outcome,
-  warnings: number,
-  wording: Wording,
-): string {
-  const counts = countsText(runs, warnings);
-  return outcome.status === "PASS" ? counts : `${reasonsText(runs, outcome, wording).replace(/[.:]$/, "")}; ${counts}`;
+function suiteHeadline(runs: readonly SuiteEntry[], outcome: Outcome): string {
+  const counts = countsText(runs, outcome);
+  return outcome.status === "PASS" ? counts : `${reasonsText(runs, outcome).replace(/[.:]$/, "")}; ${counts}`;
 }
 
 /**
  * Counts regressions apart from other problems, because "and 1 more" after a regression reads as another regression.
  */
-function reasonsText(runs: readonly SuiteEntry[], outcome: Outcome, wording: Wording): string {
+function reasonsText(runs: readonly SuiteEntry[], outcome: Outcome): string {
   const { reasons } = outcome;
-  if (reasons[0]?.kind !== "regression") return headlineOf(outcome, "", wording);
+  if (reasons[0]?.kind !== "regression") return headlineOf(outcome, "");
   const entries = new Set(runs.map(runSubject));
   const others = reasons.filter(({ kind, subject }) => kind !== "regression" && !entries.has(subject));
-  const text = headlineOf({ ...outcome, reasons: reasons.filter(({ kind }) => kind === "regression") }, "", wording);
+  const text = headlineOf({ ...outcome, reasons: reasons.filter(({ kind }) => kind === "regression") }, "");
   return others.length === 0 ? text : `${text}; ${plural(others.length, "other problem")}`;
 }
 
@@ -123,11 +115,8 @@ export function mostlySkipped(
 function noiseWarning(runs: readonly SuiteEntry[]): readonly Evidence[] {
   const noisy = new Set(runs.filter(({ noisyFigures }) => noisyFigures !== undefined).map(runSubject));
   if (noisy.size === 0) return [];
-  const texts = worded((wording) => ({
-    subject: PHRASES.sharedNode[wording],
-    summary: `Timed on a ${PHRASES.sharedNode[wording]}, so thresholds on timing do not gate and metrics enter no baseline: ${[...noisy].join(", ")}`,
-  }));
-  return [{ ...texts, kind: "warning", asCaveat: "shared-node" }];
+  const summary = `Timed on a shared node, so thresholds on timing do not gate and metrics enter no baseline: ${[...noisy].join(", ")}`;
+  return [{ subject: "shared node", kind: "warning", summary, asCaveat: "shared-node" }];
 }
 
 function evidenceOfEntry(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly Evidence[] {
@@ -174,7 +163,8 @@ function searchEvidence(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly 
 }
 
 /** For example "19 of 21 passed, 2 known, 1 warning". */
-export function countsText(runs: readonly SuiteEntry[], warnings: number): string {
+export function countsText(runs: readonly SuiteEntry[], { notes }: Outcome): string {
+  const warnings = distinctWarnings(notes.filter(({ asCaveat }) => asCaveat === undefined)).length;
   const count = (outcome: SuiteEntry["outcome"]): number => runs.filter((one) => one.outcome === outcome).length;
   const others = (["failed", "inconclusive", "skipped", "known"] as const).filter((outcome) => count(outcome) > 0);
   return [

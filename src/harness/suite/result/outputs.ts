@@ -17,7 +17,6 @@ import {
   type SuiteEntry,
   type SuiteRun,
 } from "../../model/suite-run.ts";
-import { amended } from "../../model/wording.ts";
 import { nextStepsOf } from "../../report/document/head.ts";
 import type { ExportedMetric, NextStep, ResultDocument, ResultSection } from "../../report/document/result.ts";
 import { acceptingSteps } from "../../report/text/accepting.ts";
@@ -33,7 +32,6 @@ import { openLimitSteps } from "../../report/text/open-limit.ts";
 import { pairedBlocks } from "../../report/text/paired-change.ts";
 import { alsoWorseText } from "../../report/text/paired-headline.ts";
 import { regressionAdvice } from "../../report/text/regression.ts";
-import { distinctWarnings } from "../../report/text/series-warnings.ts";
 import { type SuiteAnswer, suiteAnswer } from "../../report/text/suite-answer.ts";
 import { suiteCaveats } from "../../report/text/suite-caveats.ts";
 import { targetsOfSuiteRun } from "../../report/text/target-names.ts";
@@ -43,7 +41,7 @@ import { RunFileError } from "../../stored/run-file-error.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../stored/suite-history.ts";
 import { deviationSteps } from "./accepting.ts";
 import { continuationsIn, replacedTargetsIn } from "./against-history.ts";
-import { countsText, type DecidedSuiteRun, outcomeOfEntry, suiteHeadline } from "./outcome.ts";
+import { countsText, type DecidedSuiteRun, outcomeOfEntry } from "./outcome.ts";
 
 /** GitHub rejects a comment of more than 65,536 characters. */
 const MARKDOWN_ROWS_MAX = 200;
@@ -56,7 +54,6 @@ export function suiteRunResult(
 ): ResultDocument {
   const { suite, outcome, runs, tookMs, night } = suiteRun;
   const builds = buildsText(suiteRun);
-  const warnings = distinctWarnings(outcome.notes.filter(({ asCaveat }) => asCaveat === undefined));
   const history = historyIn(baselineDir);
   const standings = shownStandings(suiteRun, history);
   // A shard lacks the history that tells when a regression began.
@@ -75,7 +72,7 @@ export function suiteRunResult(
   return {
     name: suite,
     outcome,
-    headline: answer?.headline ?? suiteHeadline(runs, outcome, warnings.length, "shown"),
+    headline: answer?.headline ?? suiteRun.headline,
     caveats: suiteCaveats(suiteRun),
     // A comparison's headline replaces the one that has the counts.
     countsKnown: answer === null,
@@ -95,7 +92,7 @@ export function suiteRunResult(
       ],
     },
     sections: [
-      { blocks: [builds === "" ? null : `Builds: ${builds}`, answer && `Runs: ${countsText(runs, warnings.length)}`] },
+      { blocks: [builds === "" ? null : `Builds: ${builds}`, answer && `Runs: ${countsText(runs, outcome)}`] },
       // With --verbose, these sentences are among the evidence.
       { verbose: false, blocks: continuationsIn(outcome.notes) },
       ...metricSections(baselineRows(standings), suiteRun),
@@ -140,10 +137,12 @@ function withoutRepeats(evidence: readonly Evidence[], { run, change, headline }
   const { reasons } = outcomeOfEntry(run.evidence ?? []);
   const stated = ofEntry[reasons.findIndex(({ subject }) => subject === limitSubject(change.limit))];
   if (stated === undefined) return evidence;
-  const shortened = (one: Evidence): Evidence =>
-    amended(one, ({ details = [] }) => ({ details: details.filter((line) => !stated.details?.includes(line)) }));
+  const shortened = (one: Evidence): Evidence => ({
+    ...one,
+    details: (one.details ?? []).filter((line) => !stated.details?.includes(line)),
+  });
   const others = evidence.filter((one) => one !== stated).map((one) => (ofEntry.includes(one) ? shortened(one) : one));
-  return [{ ...stated, shown: { ...stated.shown, summary: headline } }, ...others];
+  return [{ ...stated, summary: headline }, ...others];
 }
 
 /** Whether a limit is undecided only because another limit failed, which ended the comparison. */

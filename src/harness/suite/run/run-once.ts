@@ -13,7 +13,6 @@ import {
   type Outcome,
   statusOf,
 } from "../../model/outcome.ts";
-import { amended } from "../../model/wording.ts";
 import { detailedOutcome } from "../../report/ci/run-result.ts";
 import type { Interruption } from "../../run/hooks.ts";
 import type { Attempt } from "../attempt.ts";
@@ -98,11 +97,10 @@ export function evidenceOfChild({ exitCode, report, error }: ChildEnd): readonly
   const outcome = outcomeIn(report);
   const evidence = (outcome === undefined ? [] : evidenceOf(outcome))
     .filter(isNotable)
-    .map(({ durationMs: _, ...kept }) =>
-      amended(kept, ({ details = [] }) => ({
-        details: kept.difference ? lastDetails(details) : details.slice(0, DETAILS_MAX),
-      })),
-    );
+    .map(({ durationMs: _, details = [], ...kept }) => ({
+      ...kept,
+      details: kept.difference ? lastDetails(details) : details.slice(0, DETAILS_MAX),
+    }));
   if (outcome?.exitCode === exitCode) return evidence;
   // Without an outcome, exit code 0 proves nothing, and 1 is an uncaught error in Node rather than a missed threshold.
   const kind = kindOfExitCode(exitCode);

@@ -3,8 +3,7 @@
 import { EXIT } from "../../model/exit.ts";
 import { formatDuration } from "../../model/format.ts";
 import { headlineOf } from "../../model/outcome.ts";
-import { asShown } from "../../model/wording.ts";
-import { shownSummary } from "../../report/text/caveats.ts";
+import { qualifiedSummary } from "../../report/text/caveats.ts";
 import { type Attempt, lastingEvidence } from "../attempt.ts";
 import { outcomeOfEntry } from "../result/outcome.ts";
 import { detectedBug } from "../schedule.ts";
@@ -22,10 +21,10 @@ export function attemptText(attempt: Attempt): string {
 
 /** A run does not know which failures the suite lists, so its own headline may name one that decides nothing. */
 function reasonOf(attempt: Attempt): string {
-  const { evidence, headline, missed } = asShown(attempt);
-  const known = evidence.filter(({ kind }) => kind === "known").map(shownSummary);
+  const { evidence, headline, missed } = attempt;
+  const known = evidence.filter(({ kind }) => kind === "known").map(qualifiedSummary);
   if (known.length === 0) return headline;
-  return headlineOf(outcomeOfEntry(lastingEvidence(attempt)), missed.join(", ") || known.join("; "), "shown");
+  return headlineOf(outcomeOfEntry(lastingEvidence(attempt)), missed.join(", ") || known.join("; "));
 }
 
 function wordOf(attempt: Attempt): string {

@@ -3,8 +3,7 @@
 import { ToxiproxyClient } from "../../../toxiproxy/client.ts";
 import type { LaunchError } from "../../cluster/cluster.ts";
 import { withOwnNode } from "../../host/environment.ts";
-import type { EnvironmentQualifier } from "../../model/qualifiers.ts";
-import { withEnvironmentQualifiers } from "../../model/released.ts";
+import { type EnvironmentQualifier, withEnvironmentQualifiers } from "../../model/qualifiers.ts";
 import type { Runtime, RuntimeOptions } from "../../run/launch/model.ts";
 import { launchInPods } from "../../runtimes/kubernetes/hosting/host.ts";
 import { layoutOf, type MemberPod } from "../../runtimes/kubernetes/hosting/layout.ts";

@@ -96,7 +96,7 @@ const HOST = {
   command: "c",
   unsent: 0,
   realTimeNs: 0,
-  environment: { node: "", platform: "", cpu: "", cores: 1, filesystem: "", fsyncP99Ns: null, warnings: [] },
+  environment: { node: "", platform: "", cpu: "", cores: 1, filesystem: "", fsyncP99Ns: null },
 };
 Object.assign(HOST.environment, { faultlineVersion: "", target: "", proxy: "" });
 

@@ -14,8 +14,7 @@ const UNDECIDED: Evidence = {
   ...about("check", "watch"),
   kind: "inconclusive",
   cause: "missing-data",
-  summary: "Inconclusive (watch)",
-  shown: { summary: "watch: no event" },
+  summary: "watch: no event",
 };
 const FAST = { p99Ms: 5 };
 
@@ -146,16 +145,16 @@ test("waiver rate-probe stops at a crash, and at checks without a result at or j
   const crash = await simulate(cliff({ evidence: [{ ...ABOUT_RUN, kind: "crash", summary: "n1 crashed" }] }));
   assert.deepEqual([crash.outcome.exitCode, crash.headline], [1, "ts at 8,000/s: n1 crashed"]);
   const beyond = await simulate(cliff({ p99Ms: 99, evidence: [UNDECIDED] }));
-  assert.match(beyond.headline, /consistency was not checked just beyond the limit: Inconclusive \(watch\)$/);
+  assert.match(beyond.headline, /consistency was not checked just beyond the limit: watch: no event$/);
   const within = await simulate((rate) => (rate <= 5000 ? { ...FAST, evidence: [UNDECIDED] } : { p99Ms: 99 }));
   const farBeyond = await simulate((rate) => ({ ...queue(5000)(rate), evidence: rate >= 8000 ? [UNDECIDED] : [] }));
   assert.deepEqual(
     [beyond, within, farBeyond].map(({ outcome }) => outcome.exitCode),
     [3, 3, 0],
   );
-  for (const { outcome, headline, shown } of [beyond, within]) {
+  for (const { outcome, headline } of [beyond, within]) {
     assert.equal(outcome.reasons[0]?.cause, "missing-data");
-    assert.equal(shown.headline, headline.replace(UNDECIDED.summary, "watch: no event"));
+    assert.ok(headline.includes(UNDECIDED.summary), headline);
   }
 });
 

@@ -8,6 +8,7 @@ import { type ComparisonFindings, conclude, isDecided } from "../../../../src/ha
 import { comparisonDocument, saveComparison } from "../../../../src/harness/bench/compare/document.ts";
 import type { Threshold, ThresholdResult } from "../../../../src/harness/model/threshold.ts";
 import { sectionsMarkdown } from "../../../../src/harness/report/document/markdown.ts";
+import { metricWords } from "../../../../src/harness/report/text/metric-change.ts";
 import { slowTest } from "../../../support/effort.ts";
 import { comparisonOf, comparisonPage, pairsWith } from "./comparisons.ts";
 import { CAPACITY, CPU, findingsOf, MEMORY, P50, P99, PUT_P50, pairOf, WATCH_P50 } from "./simulated.ts";
@@ -30,7 +31,9 @@ test("a significant regression in any default metric fails, and leads the headli
   for (const [metric, ratio] of Object.entries(regressions)) {
     const { exitCode, headline, outcome } = conclude(findingsOf(pairsWith({ [metric]: ratio })));
     assert.deepEqual([exitCode, outcome.reasons.length], [1, 1], metric);
-    assert.ok(headline.startsWith(`Regression in ts against ts=<old>: ${metric} ${ratio > 1 ? "+" : "-"}`), headline);
+    assert.ok(outcome.reasons[0].subject.startsWith(`limit ${metric} `), metric);
+    assert.match(headline, /^ts .* (than|of) ts=<old>; the limit is /);
+    assert.ok(headline.includes(metricWords(metric)), headline);
   }
 });
 
@@ -181,12 +184,11 @@ test("a comparison whose files cannot be written keeps its result, and is no pas
   assert.deepEqual([slower.outcome.exitCode, slower.outcome.reasons.at(-1)?.kind], [1, "environment"]);
 });
 
-test("JSON keeps the released percentage of a large change, which no reader is shown", async () => {
+test("a large change is a factor in every output, and never a percentage", async () => {
   const comparison = comparisonOf(findingsOf(pairsWith({ [P50]: 130 }, 3)));
   const percentage = /\+\d{5}\.\d %/;
-  assert.match(comparison.headline, percentage);
-  assert.match(comparison.outcome.reasons[0]?.summary ?? "", percentage);
+  assert.match(comparison.headline, /^ts has about 1[23]\d times the median latency /);
   const text = terminalText(comparisonDocument(comparison, "bisect"), { verbose: true });
-  assert.doesNotMatch(text + (await comparisonPage(comparison)), percentage);
+  assert.doesNotMatch(JSON.stringify(comparison) + text + (await comparisonPage(comparison)), percentage);
   assert.match(text, /Find the commit:\n +bisect --limit 'request\.steady\.p50 \+20%'$/m);
 });

@@ -8,7 +8,6 @@ import { conclude, isDecided } from "../../../../src/harness/bench/compare/concl
 import { readLimits } from "../../../../src/harness/bench/compare/limits.ts";
 import { comparedPhase, MEASURED_MS, measuredMs } from "../../../../src/harness/bench/compare/load.ts";
 import type { Phase } from "../../../../src/harness/model/plan.ts";
-import { asShown } from "../../../../src/harness/model/wording.ts";
 import { headHtml } from "../../../../src/harness/report/document/page.ts";
 import { loadPlanFile } from "../../../../src/harness/run/plan-file.ts";
 import { CAPACITY, CPU, findingsOf, P50, PHASE, PLAN, PUT_P50, pairOf } from "./simulated.ts";
@@ -54,8 +53,8 @@ test("a factor ends a comparison after three pairs, or five for a tail", () => {
   assert.deepEqual([stops(PUT_P50, 2, 2.5), stops(PUT_P50, 3, 2.5)], [false, true]);
   assert.deepEqual([stops(TAIL, 4, 2.5), stops(TAIL, 5, 2.5)], [false, true]);
   assert.deepEqual([stops(CAPACITY, 3, 2.5), stops(CAPACITY, 3, 0.4)], [false, true]);
-  const { headline } = conclude(findingsOf(pairsOf(TAIL, times(5, 20)), LIMITS));
-  assert.match(headline, /put\.steady\.p98 .*over 3 times worse in all 5 pairs, limit 3 times/);
+  const { outcome } = conclude(findingsOf(pairsOf(TAIL, times(5, 20)), LIMITS));
+  assert.match(outcome.reasons[0].summary, /p98 put latency .*over 3 times worse in all 5 pairs, limit 3 times/);
 });
 
 test("with five factors of 2, a change below 3 times gets five pairs if the budget has them", () => {
@@ -77,16 +76,10 @@ test("factors neither replace a default limit nor change its confidence interval
   assert.deepEqual(judged.slice(0, plain.length), plain);
 });
 
-test("the headline of a pass counts the factors instead of listing them", () => {
-  const pairs = pairsOf(TAIL, times(10, 1));
-  const { headline } = conclude(findingsOf(pairs, [`${PUT_P50} 3x`, ...LIMITS]));
-  assert.equal(headline, `${conclude(findingsOf(pairs)).headline}, 2 metrics within their factors`);
-});
-
 test("a pass counts a metric with two limits once", () => {
   const answer = (limits: readonly string[]): string => {
     const findings = findingsOf(pairsOf(TAIL, times(10, 1)), limits);
-    return asShown(conclude(findings)).headline;
+    return conclude(findings).headline;
   };
   assert.equal(answer([`${PUT_P50} 3x`]), answer([]));
 });

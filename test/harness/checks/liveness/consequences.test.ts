@@ -245,7 +245,11 @@ test("a failover in which the few requests failed is no pass", () => {
 
 const coverageLines = (outcome) => policyLines(outcome, { isAboutFaults: true }).head;
 const outcomeOf = (scenario) => decideOutcome(["liveness"], allEvidenceOf(scenario));
-const storedLineOf = (scenario) => outcomeOf(scenario).notes.find(({ coverage }) => coverage).summary;
+const noteOf = (scenario) => outcomeOf(scenario).notes.find(({ coverage }) => coverage);
+const checkedPercentOf = (scenario) => {
+  const { checkedRequests, requests } = noteOf(scenario).coverage;
+  return Math.floor((100 * checkedRequests) / requests);
+};
 const FAILOVER = [leader("n1", 0, 2), ...fault(N1_AWAY, 4, 24), leader("n2", 6, 3)];
 
 test("a verdict says how much it has checked, without a warning", () => {
@@ -256,10 +260,8 @@ test("a verdict says how much it has checked, without a warning", () => {
   assert.deepEqual(coverageLines(outcome), [
     "Availability was checked before the faults, across a failover and after the last fault, but not on the hit members or in the time allowed for recovery",
   ]);
-  assert.equal(
-    storedLineOf({ events: FAILOVER }),
-    "Availability was checked on 40 % of the requests, including a failover and load after the last fault",
-  );
+  assert.deepEqual([noteOf({ events: FAILOVER }).summary], coverageLines(outcome));
+  assert.equal(checkedPercentOf({ events: FAILOVER }), 40);
   const lineOf = (scenario) => coverageLines(outcomeOf(scenario)).join();
   assert.match(
     lineOf({ events: [leader("n2", 0, 2), ...fault(N1_AWAY, 4, 24)] }),
@@ -279,7 +281,7 @@ test("requests that the plan allows to fail are neither checked nor explained by
       coverageLines(outcome).at(-1),
       /^Availability was not checked; every request was allowed to fail because of .* the plan$/,
     );
-    assert.match(outcome.notes.find(({ coverage }) => coverage).summary, /^Availability was checked on 0 % of/);
+    assert.equal(checkedPercentOf({ events: FAILOVER, ...plan }), 0);
     assert.equal(outcome.waived.find(({ by }) => by === "explained-by-fault").count, 1200 - 480);
   }
 });
@@ -289,7 +291,7 @@ test("a success does not count as checked if its timeout would have been excused
   const nothing = /Availability was not checked; every request was allowed to fail because of /;
   assert.match(lineOf({ events: [...FAILOVER, ...fault(DELAY, 0, 40, "delay")] }), nothing);
   assert.match(lineOf({ events: FAILOVER, mayOverload: true }), nothing);
-  assert.match(storedLineOf({ events: [...fault(MAINTENANCE, 0, 40), ...calls(10, 20)] }), /on 75 %/);
+  assert.equal(checkedPercentOf({ events: [...fault(MAINTENANCE, 0, 40), ...calls(10, 20)] }), 75);
 });
 
 test("a series adds up what its runs have checked", () => {

@@ -16,7 +16,6 @@ import {
 } from "../../../../src/harness/model/history.ts";
 import type { Phase } from "../../../../src/harness/model/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { shownSummary } from "../../../../src/harness/report/text/caveats.ts";
 import { failuresOf } from "../../../../src/harness/reproduce/trials/problems.ts";
 import { hasQuota } from "../../../../src/harness/run/observe/recovery.ts";
 import { checkOne } from "../check-one.ts";
@@ -134,9 +133,8 @@ test("a class that mostly fails while faults excuse nearly all of its requests g
 test("a run without load of its own does not blame its faults for the lack of checked requests", () => {
   const { events, liveness } = runOf({ events: fault(1, 5) });
   const [pass] = checkLiveness({ header: HEADER, operations: Operations.of([]), events }, liveness);
-  assert.match(pass.summary, /^No measured request fell outside faults/);
-  assert.match(shownSummary(pass), /^faultline sent no measured load of its own; every member/);
-  assert.match(shownSummary(evidenceOf({ events: fault(0, 40) })[0]), /^No measured request fell outside faults/);
+  assert.match(pass.summary, /^faultline sent no measured load of its own; every member/);
+  assert.match(evidenceOf({ events: fault(0, 40) })[0].summary, /^No measured request fell outside faults/);
 });
 
 test("a fault excuses requests in flight at its start, and those up to ten election timeouts after its end", () => {
@@ -208,7 +206,7 @@ test("a starved host makes the timeouts that it can explain inconclusive, and no
   const put = between(10, 16, DEADLINE_REASON);
   const [doubt] = evidenceOf({ put, starvation: starved(11, 14) });
   assert.equal(doubt?.kind, "inconclusive");
-  assert.match(doubt?.summary ?? "", /^The host starved the run \(short of CPU for 3\.0 s\).* 15 % of put requests/);
+  assert.match(doubt?.summary ?? "", /^15 % of put requests .*\. The host stalled \(short of CPU for 3\.0 s\)/);
   assert.equal(kindOf({ starvation: starved(0, 62) }), "pass");
   assert.equal(kindOf({ put, starvation: starved(30, 35) }), "liveness");
   assert.equal(kindOf({ put: between(10, 40, DEADLINE_REASON), starvation: starved(10, 11) }), "liveness");
@@ -456,7 +454,7 @@ test("a fault that timed out shows a stuck cluster, unless the host stalled mean
     const isStuck = failuresOf(verdict, [unverified]).some(({ kind }) => kind === "liveness");
     const [doubt] = verdict.outcome.reasons;
     if (doubt.cause === "fault-unverified") assert.deepEqual(doubt.details, ["Fault cut: n1 lived"]);
-    else assert.match(verdict.shown.headline, /^Fault cut: n1 lived\. The host stalled /);
+    else assert.match(verdict.headline, /^Fault cut: n1 lived\. The host stalled /);
     return [doubt.cause, isStuck];
   };
   assert.deepEqual(resultOf("restart-timeout", stalled("freeze", 10, 30)), ["host-stall", false]);

@@ -148,8 +148,12 @@ test("a failure has the window that its text gives", () => {
 test("a failure names each duty that was overdue", () => {
   const leases = aliveAt(10);
   const unanswered = watching(watcher("opened", 0, 5), ...requests());
-  assert.equal(evidenceOf({ leases })?.stuck, "lease expiry");
-  assert.equal(evidenceOf({ leases, ...unanswered })?.stuck, "lease expiry and progress requests");
+  const dutiesOf = (records) =>
+    evidenceOf(records)
+      ?.outages.map(({ what }) => what)
+      .sort();
+  assert.deepEqual(dutiesOf({ leases }), ["lease expiry"]);
+  assert.deepEqual(dutiesOf({ leases, ...unanswered }), ["lease expiry", "progress requests"]);
 });
 
 test("a stream need not answer while one of its watches starts in the future or was cancelled as compacted", () => {

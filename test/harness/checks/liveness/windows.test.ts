@@ -116,7 +116,7 @@ test("a shape that is too rare for any window is evaluated over its gap", () => 
 test("a stall that is measured epochs later excuses timeouts, but no refusals and no later outage", () => {
   const liveness = { starvation: [{ startNs: 100 * S, endNs: 150 * S, resource: "cpu" } as const] };
   const stalled = between(100, 150, TIMED_OUT);
-  match(livenessOf({ seconds: 600, liveness, puts: stalled }), /^inconclusive: The host starved/);
+  match(livenessOf({ seconds: 600, liveness, puts: stalled }), /^inconclusive: .* The host stalled /);
   match(livenessOf({ seconds: 600, liveness, puts: between(100, 150, REFUSED) }), /^liveness/);
   match(
     livenessOf({ liveness, puts: (second) => stalled(second) || between(900, 920, TIMED_OUT)(second) }),

@@ -406,10 +406,7 @@ for (const [epochs, exitCode] of [
     appendFileSync(join(run.folder, "epochs.jsonl.gz"), gzipSync('{"checks":[]}\n').subarray(0, 16));
     await concludeIfKilled(run.folder);
     assert.equal(readVerdict(run.folder).exitCode, exitCode);
-    assert.match(
-      readVerdict(run.folder).headline,
-      exitCode === 3 ? /^Inconclusive: the run was killed/ : /^Consistency/,
-    );
+    assert.match(readVerdict(run.folder).headline, exitCode === 3 ? /^the run was killed/ : /^Consistency/);
     await writeReport(run.folder);
     assert.equal((await check(run.folder)).exitCode, exitCode);
   });

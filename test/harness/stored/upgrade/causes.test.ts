@@ -94,7 +94,10 @@ test("a warning about the load generator marks its phase as saturated", (t) => {
     "a: b: the load generator was the bottleneck (98 % busy); the cluster may be faster than measured",
   ];
   const { environment } = readSamples(folderWith(t, "samples.json", samples));
-  assert.deepEqual(environment.saturated, [{ phase: "a: b", busyPercent: 98 }]);
+  assert.deepEqual(environment.qualifiers, [
+    { kind: "legacy", text: "the disk is slow" },
+    { kind: "generator-saturated", phase: "a: b", busyPercent: 98 },
+  ]);
 });
 
 test("a suite run that an earlier release began is resumed with the sources of its evidence", (t) => {

@@ -55,7 +55,7 @@ test("a suite run gets its entries' issues, the entry of each failure against it
   ];
   const summary = "ts=b continues the series of ts=a, which it replaced";
   const notes = [{ kind: "warning", subject: "series of ts=b", isRemark: true, summary }];
-  const typed = typedSuiteRun({ runs, outcome: { reasons, notes } });
+  const typed = typedSuiteRun({ headline, runs, outcome: { reasons, notes } });
   assert.deepEqual(typed.runs[0].issues, ["15220"]);
   assert.deepEqual(
     typed.outcome.reasons.map(({ entry }) => entry.target),
@@ -66,9 +66,9 @@ test("a suite run gets its entries' issues, the entry of each failure against it
 
 test("a doubt is shown without its status, and its example without the count of runs", () => {
   const summary = "api on ts: In 2 of 9 runs, for example: Inconclusive (watch): no event";
-  const { shown, example } = typedEvidence({ subject: "api on ts", kind: "inconclusive", summary });
-  assert.equal(shown.summary, "api on ts: In 2 of 9 runs, for example: watch: no event");
-  assert.equal(example, "api on ts: watch: no event");
+  const typed = typedEvidence({ subject: "api on ts", kind: "inconclusive", summary });
+  assert.equal(typed.summary, "api on ts: In 2 of 9 runs, for example: watch: no event");
+  assert.equal(typed.example, "api on ts: watch: no event");
 });
 
 test("the deviations of stored epochs add up", () => {

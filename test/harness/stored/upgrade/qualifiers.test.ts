@@ -1,7 +1,6 @@
-/** Each qualifier gives the sentence that 0.5.0 stored, and is recovered from that sentence. */
+/** Each qualifier is recovered from the sentence that 0.5.0 stored. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { environmentFields, estimateFields, metricFields, pairFields } from "../../../../src/harness/model/released.ts";
 import { caveatLine, valueCaveats } from "../../../../src/harness/report/text/caveats.ts";
 import { typedEnvironment, typedMetric, withTypedCaveats } from "../../../../src/harness/stored/upgrade/qualifiers.ts";
 
@@ -51,20 +50,15 @@ const OF_ENVIRONMENT = {
 
 const CLUSTER = { target: "etcd-ts", path: "direct" };
 
-test("the caveat of a metric, a pair and an estimate", () => {
+test("the caveat of a metric", () => {
   const [caveat, qualifiers] = [Object.keys(OF_VALUES).join("; "), Object.values(OF_VALUES)];
-  assert.deepEqual(metricFields(qualifiers), { caveat, qualifiers });
-  assert.deepEqual(metricFields([]), {});
-  assert.deepEqual(pairFields({ a: qualifiers }).caveats, { a: caveat });
-  assert.deepEqual(estimateFields([qualifiers, [], qualifiers]), { caveats: [caveat], qualifiers });
   assert.deepEqual(typedMetric({ caveat }), { caveat, qualifiers });
 });
 
 test("the warnings of an environment", () => {
   const [warnings, qualifiers] = [Object.keys(OF_ENVIRONMENT), Object.values(OF_ENVIRONMENT)];
-  const expected = { warnings, qualifiers, saturated: [{ phase: "a; b", busyPercent: 98 }] };
-  assert.deepEqual(environmentFields(qualifiers), expected);
-  assert.deepEqual(typedEnvironment({ ...CLUSTER, warnings }), { ...CLUSTER, ...expected });
+  const saturated = [{ phase: "a; b", busyPercent: 98 }];
+  assert.deepEqual(typedEnvironment({ ...CLUSTER, warnings, saturated }), { ...CLUSTER, qualifiers });
 });
 
 test("a sentence whose facts are lost is displayed as it was stored", () => {
@@ -84,6 +78,7 @@ test("a sentence whose facts are lost is displayed as it was stored", () => {
 
 test("sentences are not read where the facts are stored", () => {
   const metric = { caveat: "a lower bound", qualifiers: [{ kind: "all-cores" }] };
-  const environment = { ...CLUSTER, warnings: Object.keys(OF_ENVIRONMENT), qualifiers: [{ kind: "profiled" }] };
-  assert.deepEqual([typedMetric(metric), typedEnvironment(environment)], [metric, environment]);
+  const environment = { ...CLUSTER, qualifiers: [{ kind: "profiled" }] };
+  const stored = { ...environment, warnings: Object.keys(OF_ENVIRONMENT) };
+  assert.deepEqual([typedMetric(metric), typedEnvironment(stored)], [metric, environment]);
 });

@@ -33,7 +33,10 @@ for (const [release, folder] of Object.entries(RELEASED)) {
     const { samples, events, scope, latenciesIncludeTimeouts } = readRun(folder);
     const { path, ...environment } = samples.environment;
     assert.equal(path, "embedded");
-    assert.deepEqual({ ...samples, environment }, JSON.parse(readFileSync(join(folder, "samples.json"), "utf8")));
+    assert.deepEqual(
+      { ...samples, environment: { ...environment, warnings: [] } },
+      JSON.parse(readFileSync(join(folder, "samples.json"), "utf8")),
+    );
     assert.equal(latenciesIncludeTimeouts, release !== "8f0eb037");
     assert.equal(scope?.isMerged, release !== "8f0eb037");
     assert.equal(events.find((event) => event.kind === "fault-injected")?.onlyDelays, false);

@@ -113,16 +113,15 @@ test("an interrupted suite run resumes with the same entries, and starts over wi
   assert.deepEqual(await resumedWith(""), ["FAIL", 2]);
 });
 
-test("a reason and the class are shown with the failure, and change neither stored sentences nor the digest", async (t) => {
+test("a reason and the class are shown with the failure, and change neither its issues nor the digest", async (t) => {
   const { printed } = await run(t, PLAN, "", failing(STALE));
   const plain = await suiteWith(t, PLAN, printed);
   const explained = await suiteWith(t, PLAN, printed.replace(/ }$/, ', reason: "Our issue 7,\\n until May" }'));
   assert.equal(digestOf(explained), digestOf(plain));
   const fake = fakeSuiteRunner(t);
   await fake.run(explained, () => failing(STALE));
-  const [{ headline, shown, issues }] = readSuiteHistory(fake.reports).suiteRuns[0].runs;
-  assert.equal(headline, "failed (known)");
-  assert.equal(shown.headline, "failed (known; class: stale read; reason: Our issue 7, until May)");
+  const [{ headline, issues }] = readSuiteHistory(fake.reports).suiteRuns[0].runs;
+  assert.equal(headline, "failed (known; class: stale read; reason: Our issue 7, until May)");
   assert.equal(issues, undefined, "a number in a reason must not become a link to etcd");
 });
 

@@ -25,7 +25,7 @@ function decide(...runs) {
 
 test("only runs of the same plan on the same target make up for a search's inconclusive run", () => {
   const twice = { ...PASSED, times: 2 };
-  assert.equal(decide(UNLUCKY, twice).headline, "1 of 2 passed, 1 inconclusive, 1 warning");
+  assert.equal(decide(UNLUCKY, twice).headline, "1 of 2 passed, 1 inconclusive");
   assert.equal(suiteRunResult(decide(UNLUCKY, twice), "").headline, "1 of 2 passed, 1 inconclusive");
   assert.deepEqual(decide(UNLUCKY, twice).outcome.waived, [{ by: "unlucky-seeds", count: 1 }]);
   for (const other of [{ plan: "short" }, { target: "etcd" }, SKIPPED])
@@ -58,7 +58,7 @@ test("an entry without evidence gets it from its result, with its duration and i
 test("a pass shows its runs and a noisy node, and needs the suite run to be stored", () => {
   assert.equal(decide(PASSED).headline, "1 of 1 passed");
   const [noise, pass] = decide({ ...PASSED, times: 3, tookMs: 7, noisyFigures: [] }).outcome.notes;
-  assert.match(noise.summary, /noisy node.*: steady on ts$/);
+  assert.match(noise.summary, /shared node.*: steady on ts$/);
   assert.deepEqual(pass, { subject: "steady on ts", kind: "pass", summary: "Done (3 runs)", durationMs: 7 });
   assert.equal(decideSuiteRun({ runs: [PASSED] }, [], [storageEvidence(new Error("full"))]).exitCode, 69);
 });

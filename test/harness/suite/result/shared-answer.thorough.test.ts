@@ -49,7 +49,6 @@ function scripted(comparison: ReturnType<typeof comparisonOf>) {
     command: comparison.command,
     exitCode: comparison.exitCode,
     headline: comparison.headline,
-    shown: comparison.shown,
     evidence: evidenceOf(comparison.outcome).filter(isNotable),
     comparison: comparisonRecord(comparison),
     bisectEnds: { good: "A", bad: "B" },
@@ -237,7 +236,7 @@ test("a headline has one unit, and neither overstates nor denies a change", () =
     [pairsOf({ [P99]: 1.55 }, 1.2), [], /^No limit failed in .*; undecided: p99 latency$/],
     [pairsOf({ [P50]: 1.15 }, 0.01), [], /within the limits .* median latency at \+15\.0 %$/],
   ] as const)
-    assert.match(comparisonOf(findingsOf(pairs, limits)).shown.headline, expected);
+    assert.match(comparisonOf(findingsOf(pairs, limits)).headline, expected);
 });
 
 /** 150 comparisons of a build with itself. `noise` is the standard deviation of a metric's log ratio. */
@@ -258,14 +257,14 @@ test("equal builds rarely look worse, however few the pairs", () => {
 test("a pass of equal builds rarely names a worse metric, but one of a worse build does", () => {
   const comparisons = equalBuilds(9, (metric) => (metric === CPU ? 0.02 : 0.1));
   const passes = comparisons.filter(({ outcome }) => outcome.status === "PASS");
-  const alarms = passes.filter(({ shown }) => shown.headline.includes(", with ")).length;
+  const alarms = passes.filter(({ headline }) => headline.includes(", with ")).length;
   assert.ok(passes.length > 120 && alarms <= 7, `${alarms} false alarms in ${passes.length} passes`);
-  assert.match(comparisonOf(findingsOf(pairsOf({ [P50]: 1.15 }, 0.01, 9))).shown.headline, /, with median latency/);
+  assert.match(comparisonOf(findingsOf(pairsOf({ [P50]: 1.15 }, 0.01, 9))).headline, /, with median latency/);
 });
 
 test("a build is not called within the limits while an estimate is beyond one", () => {
   const pairs = pairsOf({ [P99]: 1.55 }, 1.2).map((pair) => ({ ...pair, b: { ...pair.b, [P50]: 1.15 * pair.a[P50] } }));
-  assert.match(comparisonOf(findingsOf(pairs)).shown.headline, /^No limit failed in .*; undecided: p99 latency$/);
+  assert.match(comparisonOf(findingsOf(pairs)).headline, /^No limit failed in .*; undecided: p99 latency$/);
 });
 
 test("the change that prevents a pass has a step, even if an optional one leads", async (t) => {

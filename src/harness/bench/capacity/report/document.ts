@@ -4,7 +4,6 @@ import { join } from "node:path";
 import type { Capacity, CapacityResult, RateStep } from "../../../model/capacity.ts";
 import { coresText } from "../../../model/cores.ts";
 import { formatDuration, formatMetric, formatRate, NO_VALUE } from "../../../model/format.ts";
-import { asShown } from "../../../model/wording.ts";
 import { type Html, html } from "../../../report/document/html.ts";
 import type { Block, Fact, ResultDocument, ResultSection } from "../../../report/document/result.ts";
 import { type Column, dataTable, factTable } from "../../../report/document/table.ts";
@@ -50,7 +49,7 @@ export const CAPACITY_PAGE = "capacity.html";
 
 /** `folder` is the benchmark's, which holds the page and the folders of the runs. */
 export function capacityDocument(result: CapacityResult, folder: string): ResultDocument {
-  const { outcome, headline, command, plan, startedAt, searches } = asShown(result);
+  const { outcome, headline, command, plan, startedAt, searches } = result;
   const targets = searches.map(({ target }) => target);
   const shortened = new TargetNames(targets).shorten(result);
   const failed = failedSteps(searches).map(({ run }): Fact => ["failed", join(folder, run)]);
@@ -233,7 +232,7 @@ function serverCores({ resources }: RateStep): string {
 }
 
 function resultCell(step: RateStep): Html {
-  const doubt = step.checks === "INCONCLUSIVE" ? html` <span class="soft">${asShown(step).checksReason}</span>` : null;
+  const doubt = step.checks === "INCONCLUSIVE" ? html` <span class="soft">${step.checksReason}</span>` : null;
   return html`${step.verdict === "held" ? html`<span class="better">held</span>` : stepText(step)}${doubt}`;
 }
 
@@ -247,7 +246,7 @@ function setup({ plan, phase, leftOut, tookMs, searches }: CapacityResult): Bloc
   const targets = groups(searches, ({ target }) => target).map(([name, own]) => {
     // A grid can vary the cluster itself, such as its size.
     const clusters = new Set(
-      own.flatMap(({ environment }) => (environment ? `${asShown(environment).target}, ${pathText(environment)}` : [])),
+      own.flatMap(({ environment }) => (environment ? `${environment.target}, ${pathText(environment)}` : [])),
     );
     return [name, [...clusters].join("; ") || "not started"] as const;
   });

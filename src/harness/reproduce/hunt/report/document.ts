@@ -5,9 +5,8 @@ import { failureText, isLogged } from "../../../model/failure.ts";
 import { capitalize, clip, formatCount, plural } from "../../../model/format.ts";
 import { issueUrl, matchText } from "../../../model/known-bug.ts";
 import { headlineOf, type Outcome } from "../../../model/outcome.ts";
-import { asShown } from "../../../model/wording.ts";
 import type { NextStep, ResultDocument, Text } from "../../../report/document/result.ts";
-import { shownSummary } from "../../../report/text/caveats.ts";
+import { qualifiedSummary } from "../../../report/text/caveats.ts";
 import { redact } from "../../../secrets/known.ts";
 import type { FileKills, SiteShare } from "../feedback/site-sweep.ts";
 import type { TargetHuntResult } from "../hunt-target.ts";
@@ -32,15 +31,15 @@ export function huntDocument(result: TargetHuntResult, outcome: Outcome, setup: 
   const failing = groups.find(({ isWaived }) => !isWaived);
   const found = `${huntTitle(result)} on ${target}`;
   const ifPassed = groups.length === 0 ? found : `${found}, and nothing new`;
-  const headline = failing === undefined ? headlineOf(outcome, ifPassed, "shown") : found;
+  const headline = failing === undefined ? headlineOf(outcome, ifPassed) : found;
   const hidden = groups.length - HEAD_FINDINGS_MAX;
-  const others = outcome.reasons
-    .map(asShown)
-    .filter(({ subject, summary }) => !groups.some(({ cause }) => cause === subject) && !headline.includes(summary));
+  const others = outcome.reasons.filter(
+    ({ subject, summary }) => !groups.some(({ cause }) => cause === subject) && !headline.includes(summary),
+  );
   const doubts = failing ? [] : others.filter(({ kind }) => kind === "inconclusive").slice(0, HEAD_FINDINGS_MAX);
   const followed = outcome.status === "PASS" ? groups[0] : failing;
   const remarks: readonly Text[] = [
-    ...doubts.map((doubt) => shownSummary(doubt)),
+    ...doubts.map((doubt) => qualifiedSummary(doubt)),
     ...stallTexts(result),
     { text: tallyText(result, seed), style: "soft" },
     ...(result.fileKills === undefined ? [] : [sweepText(result.fileKills)]),

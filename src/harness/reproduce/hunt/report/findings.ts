@@ -2,7 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { basename } from "node:path";
-import { shownCoverage } from "../../../model/coverage.ts";
+import { coverageText } from "../../../model/coverage.ts";
 import { divergenceTitle } from "../../../model/divergence.ts";
 import { failureText } from "../../../model/failure.ts";
 import { clip, formatCount, formatDuration, formatShare, plural } from "../../../model/format.ts";
@@ -17,7 +17,7 @@ import { dataTable, folded } from "../../../report/document/table.ts";
 import { counterexampleFigure } from "../../../report/run/incidents/counterexample.ts";
 import { proofOfCounterexample } from "../../../report/run/incidents/details.ts";
 import { divergenceFigure } from "../../../report/run/incidents/divergence.ts";
-import { shownSummary } from "../../../report/text/caveats.ts";
+import { qualifiedSummary } from "../../../report/text/caveats.ts";
 import { redact } from "../../../secrets/known.ts";
 import { RUN_FILES } from "../../../stored/run-files.ts";
 import { rateText, type ShrunkPlan } from "../../shrink/shrink.ts";
@@ -163,7 +163,7 @@ function waiverTable(outcome: Outcome): Block {
     const { waived, coverage } = evidence;
     // A doubt still blocks, and is among the reasons.
     if (waived === undefined || evidence.kind === "inconclusive") return [];
-    const text = coverage === undefined ? shownSummary(evidence) : shownCoverage(coverage);
+    const text = coverage === undefined ? qualifiedSummary(evidence) : coverageText(coverage);
     return [[WAIVERS[waived.by].shown, clip(text, TEXT_MAX_LENGTH), formatCount(waived.count ?? 1)]];
   });
   return { columns: [{ title: "waived", kind: "text" }, { title: "evidence", kind: "text" }, "count"], rows };

@@ -13,7 +13,6 @@ import {
   isFailure,
   type Outcome,
 } from "../../../model/outcome.ts";
-import { type Phrase, phrase, type Wording, worded } from "../../../model/wording.ts";
 import { withDoubtsOfAccepted } from "../../../policy/accepted-doubts.ts";
 import { harmOfFailures } from "../../../policy/anomaly-classes.ts";
 import { type EvaluatedSeries, evaluateSeries } from "../../../policy/series.ts";
@@ -107,40 +106,35 @@ function whyNotCovered({ isWithinLimit, inconclusive, masked }: EvaluatedSeries,
 /** A failure for the symptoms that count, and a note for those that are waived. */
 function evidenceOfGroup(group: CauseGroup, plans: number, facts: HuntFacts): readonly Evidence[] {
   const { cause, match, count } = group;
-  const describe = (symptoms: readonly GroupSymptom[], summary: Phrase): Evidence => ({
+  const describe = (symptoms: readonly GroupSymptom[], summary: string): Evidence => ({
     subject: cause,
     kind: severestKind(symptoms.map(({ failure }) => failure)),
     failures: symptoms.map(({ failure }) => failure),
     ...harmOfSymptoms(symptoms),
     ...(match && { issues: [match.bug] }),
-    ...worded((wording) => ({
-      summary: summary[wording],
-      details: [
-        ...reproductionOf(group, facts),
-        ...proofLines(group, wording),
-        ...symptomLines(symptoms, group),
-        // Markdown shortens the details, but keeps the last.
-        ...(match === null ? [] : [`plan     ${match.plans.join(", ")}`, `evidence ${match.evidence}`]),
-      ],
-    })),
+    summary,
+    details: [
+      ...reproductionOf(group, facts),
+      ...proofLines(group),
+      ...symptomLines(symptoms, group),
+      // Markdown shortens the details, but keeps the last.
+      ...(match === null ? [] : [`plan     ${match.plans.join(", ")}`, `evidence ${match.evidence}`]),
+    ],
   });
   const rate = rateText(group, plans);
-  const name: Phrase = { stored: cause, shown: titleOf(group) };
-  const explained = phrase((wording) =>
-    match === null ? `${name[wording]}: ${rate}` : `${matchText(match)}: ${rate}. ${match.summary}`,
-  );
+  const explained = match === null ? `${titleOf(group)}: ${rate}` : `${matchText(match)}: ${rate}. ${match.summary}`;
   const waived = group.symptoms.filter(({ isWaived }) => isWaived);
   const failing = group.symptoms.filter(({ isWaived }) => !isWaived);
   if (waived.length === 0) return [describe(failing, explained)];
   const note = waive("known-bug", describe(waived, explained), count);
   if (failing.length === 0) return [note];
   const unlisted = failing.map(({ failure }) => failureText(failure)).join("; ");
-  const unexplained = phrase(() => `${unlisted}: followed ${cause}, but is not one of its known symptoms`);
+  const unexplained = `${unlisted}: followed ${cause}, but is not one of its known symptoms`;
   return [describe(failing, unexplained), note];
 }
 
-function proofLines({ text, divergence }: CauseGroup, wording: Wording): readonly string[] {
-  if (wording === "shown" && divergence !== undefined) return [`compared ${divergence.text}`];
+function proofLines({ text, divergence }: CauseGroup): readonly string[] {
+  if (divergence !== undefined) return [`compared ${divergence.text}`];
   return text === "" ? [] : [`earliest ${text}`];
 }
 

@@ -168,12 +168,12 @@ test("the known bug that promotes a learner waives the wrong member list that fo
   assert.equal(statusOnOldEtcd(...promoted, found(20, "converged/diverged member list")), "FAIL");
 });
 
-test("a finding of diverged members is shown under the odd one, and stored under its cause", () => {
+test("a finding of diverged members names the odd one, and has its cause as its subject", () => {
   const final = event(20, "converged", { revisions: { n1: 9, n2: 9, n3: 5 }, unserved: {} });
   const hunt = huntOf([diagnosedRun([...pause(1, "n3"), final, found(20, "converged/diverged members")])]);
-  const [{ summary, shown }] = hunt.outcome.reasons;
-  assert.equal(summary, "wrong state in normal operation: in 1 of 1 run");
-  assert.equal(shown.summary, "n3 diverged from n1 and n2 after pause: in 1 of 1 run");
+  const [{ subject, summary }] = hunt.outcome.reasons;
+  assert.equal(subject, "wrong state in normal operation");
+  assert.equal(summary, "n3 diverged from n1 and n2 after pause: in 1 of 1 run");
   const [{ blocks }] = findingSections(hunt, hunt.outcome, { registry: BUILT_IN, commandsOf: () => [] });
   assert.match(blocks[0].markup, /<h3>n3 diverged from n1 and n2 after pause .*What last happened to n3/s);
   assert.doesNotMatch(blocks[0].markup, /normal operation|class="proof/);
