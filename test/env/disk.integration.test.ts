@@ -9,7 +9,8 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { type TestContext, test } from "node:test";
 import type { ClusterId, LogIndex, MemberId, Term } from "../../src/base/ids.ts";
-import { DirectoryInUse, lockDirectory, nodeDisk } from "../../src/env/node/disk.ts";
+import { DirectoryInUse, lockDirectory } from "../../src/env/node/directory-lock.ts";
+import { nodeDisk } from "../../src/env/node/disk.ts";
 import { openWal } from "../../src/etcd/wal/wal.ts";
 
 test("files are written at offsets, truncated, listed in order, renamed and removed", async (t) => {
@@ -99,7 +100,7 @@ test("a WAL on the real disk can be reopened", async (t) => {
   await second.wal.close();
 });
 
-test("a second lock of a directory names the holder; after release it is free, and one empty file is left behind", async (t) => {
+test("a second lock of a directory names the holder; after release it is free, and only empty files are left behind", async (t) => {
   const path = join(await temporary(t), "data");
   const lock = await lockDirectory(path);
   assert.equal((await stat(path)).mode & 0o777, 0o700);
@@ -108,7 +109,7 @@ test("a second lock of a directory names the holder; after release it is free, a
   });
   await lock.release();
   await (await lockDirectory(path)).release();
-  assert.deepEqual(await readdir(path), ["lock.2"]);
+  assert.deepEqual((await readdir(path)).sort(), ["lock.2", "server.lock"]);
   assert.equal(await readFile(join(path, "lock.2"), "utf8"), "");
 });
 
@@ -126,15 +127,32 @@ test("the lock of a killed process is taken over, also when another process has 
   for (const [index, content] of staleContents.entries()) {
     await writeFile(join(path, `lock.${index + 1}`), content);
     const lock = await lockDirectory(path);
-    assert.deepEqual((await readdir(path)).sort(), [mine, `lock.${index + 2}`]);
+    assert.deepEqual((await readdir(path)).sort(), [mine, `lock.${index + 2}`, "server.lock"]);
     assert.match(await readFile(join(path, `lock.${index + 2}`), "utf8"), new RegExp(`^${process.pid} `));
     await lock.release();
   }
 });
 
+test("a child process that outlives the holder does not keep the lock", async (t) => {
+  const path = await temporary(t);
+  const module = new URL("../../src/env/node/directory-lock.js", import.meta.url).href;
+  // `cat` runs until this test closes its input.
+  const script = `
+    import { spawn } from "node:child_process";
+    import { lockDirectory } from ${JSON.stringify(module)};
+    await lockDirectory(process.argv[1]);
+    spawn("cat", { stdio: [3, "ignore", "ignore"] }).on("spawn", () => process.kill(process.pid, "SIGKILL"));`;
+  const holder = spawn(process.execPath, ["--input-type=module", "-e", script, path], {
+    stdio: ["ignore", "ignore", "inherit", "pipe"],
+  });
+  t.after(() => holder.stdio[3]?.destroy());
+  assert.deepEqual(await once(holder, "exit"), [null, "SIGKILL"]);
+  await (await lockDirectory(path)).release();
+});
+
 test("exactly one of several racing processes takes over a stale lock", async (t) => {
   const path = await temporary(t);
-  const module = new URL("../../src/env/node/disk.js", import.meta.url).href;
+  const module = new URL("../../src/env/node/directory-lock.js", import.meta.url).href;
   const script = `
     import { createInterface } from "node:readline";
     import { lockDirectory } from ${JSON.stringify(module)};

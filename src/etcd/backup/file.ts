@@ -1,6 +1,7 @@
 /** Opens a local backup file: the output of `snapshot save`, or a copy of a member's database. */
 import { createReadStream } from "node:fs";
-import { type FileHandle, open } from "node:fs/promises";
+import { type FileHandle, open, realpath } from "node:fs/promises";
+import { DirectoryInUse, lockDirectoryShared } from "../../env/node/directory-lock.ts";
 import { readLmdbFile } from "../backend/lmdb.ts";
 import { BoltError, BoltReader, type BoltSource, isBolt } from "../bolt/read.ts";
 import { BackupError, type Contents, contentsOfStore, type Summary, summaryOf } from "./contents.ts";
@@ -19,6 +20,8 @@ export type ChecksumRule = "required" | "if-present" | "ignored";
 
 /** Read-ahead size: pages are requested one at a time, mostly in file order. */
 const WINDOW_BYTES = 64 * 1024;
+/** The end of the path of a member's own database. */
+const IN_DATA_DIRECTORY = "/member/snap/db";
 
 /** Verifies and opens a backup, and passes it to `read`. Rejects with `BackupError` or the system error. */
 export async function readBackup<Found>(
@@ -61,12 +64,25 @@ export function summaryOfFile(path: string): Promise<Summary & { readonly bytes:
   return readBackup(path, "if-present", async ({ contents, bytes }) => ({ ...(await summaryOf(contents)), bytes }));
 }
 
-function readLmdbBackup<Found>(
+/**
+ * The database of a running member must not be read. It lacks the writes that are only in the WAL, and reading it would
+ * remove the lock file that LMDB uses for the member.
+ */
+async function readLmdbBackup<Found>(
   path: string,
   bytes: number,
   read: (backup: OpenBackup) => Promise<Found>,
 ): Promise<Found> {
-  return readLmdbFile(path, (reader) => read({ isBolt: false, contents: contentsOfStore(reader), bytes }));
+  const real = await realpath(path);
+  const dataDir = real.endsWith(IN_DATA_DIRECTORY) ? real.slice(0, -IN_DATA_DIRECTORY.length) || "/" : null;
+  const lock = await (dataDir === null ? null : lockDirectoryShared(dataDir))?.catch((error: unknown) => {
+    throw error instanceof DirectoryInUse ? new BackupError(`${error.message}: stop it, or use snapshot save`) : error;
+  });
+  try {
+    return await readLmdbFile(path, (reader) => read({ isBolt: false, contents: contentsOfStore(reader), bytes }));
+  } finally {
+    await lock?.release();
+  }
 }
 
 async function checkSum(path: string, size: number, rule: ChecksumRule): Promise<void> {

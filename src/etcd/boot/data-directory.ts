@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { hex } from "../../base/ids.ts";
 import type { Disk, DiskFile } from "../../env/disk.ts";
 import { nodeClock } from "../../env/node/clock.ts";
-import { DirectoryInUse, type DirectoryLock, lockDirectory } from "../../env/node/disk.ts";
+import { DirectoryInUse, type DirectoryLock, lockDirectory } from "../../env/node/directory-lock.ts";
 import type { Trace } from "../../env/trace.ts";
 import { unsyncedDisk } from "../../env/unsynced-disk.ts";
 import { BackendError } from "../backend/backend.ts";
@@ -44,19 +44,34 @@ export interface MemberData {
 }
 
 /** Takes exclusive locks on the data and WAL directories. Rejects with `EnvironmentError` if they cannot be used. */
-export async function lockDataDirectory(config: Config): Promise<DirectoryLock> {
+export async function lockDataDirectory(config: Config, trace: Trace): Promise<DirectoryLock> {
+  // A directory that is refused must stay unchanged, so it is checked before the lock creates its files.
+  await requireUsable(config);
+  const locks = [await lockFor("data-dir", config.dataDir)];
+  const release = async (): Promise<void> => {
+    for (const lock of locks.toReversed()) await lock.release();
+  };
+  try {
+    const other = otherLogDirectory(config);
+    if (other !== null) locks.push(await lockFor("wal-dir", other));
+    // A restore may have begun in between. From now on, one that begins finds the lock's files.
+    await requireUsable(config);
+  } catch (error) {
+    await release();
+    throw error;
+  }
+  const whyLocal = locks.find((lock) => lock.whyLocal !== null)?.whyLocal ?? null;
+  if (whyLocal !== null)
+    trace.warn("the data directory is not locked against servers in other containers or on other hosts", {
+      "data-dir": config.dataDir,
+      error: whyLocal,
+    });
+  return { whyLocal, release };
+}
+
+async function requireUsable(config: Config): Promise<void> {
   const reason = (await whyForeignData(config)) ?? whyLogIsElsewhere(config);
   if (reason !== null) throw new EnvironmentError(reason);
-  const lock = await lockFor("data-dir", config.dataDir);
-  const other = otherLogDirectory(config);
-  if (other === null) return lock;
-  const logLock = await lockFor("wal-dir", other);
-  return {
-    async release() {
-      await logLock.release();
-      await lock.release();
-    },
-  };
 }
 
 async function lockFor(flag: string, directory: string): Promise<DirectoryLock> {

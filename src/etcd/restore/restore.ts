@@ -10,6 +10,7 @@ import { messageOf } from "../../base/error-message.ts";
 import type { LogIndex, Revision, Term } from "../../base/ids.ts";
 import type { Disk } from "../../env/disk.ts";
 import { nodeClock } from "../../env/node/clock.ts";
+import { DirectoryInUse, type DirectoryLock, lockDirectoryShared } from "../../env/node/directory-lock.ts";
 import { nodeDisk } from "../../env/node/disk.ts";
 import { type Backend, BackendError, type Change } from "../backend/backend.ts";
 import { openLmdbBackend } from "../backend/lmdb.ts";
@@ -61,10 +62,12 @@ export async function restore(path: string, options: RestoreOptions): Promise<Re
   const dataDir = values.text("data-dir", "") || `${cluster.name}.etcd`;
   const isNew = !existsSync(dataDir);
   const notEmpty = (): Error => new EnvironmentError(`${dataDir} is not empty: choose another --data-dir`);
-  if (!isNew && !readdirSync(dataDir, { withFileTypes: true }).every(isOfNewVolume)) throw notEmpty();
+  const contents = (): Dirent[] => readdirSync(dataDir, { withFileTypes: true }).filter((each) => !isOfNewVolume(each));
+  if (!isNew && contents().length > 0) throw notEmpty();
   const disk = nodeDisk(dataDir);
   const unfinished = join(dataDir, UNFINISHED_FOLDER);
   let ownsUnfinished = false;
+  let lock = null as DirectoryLock | null;
   try {
     const rule = options.skipHashCheck ? "ignored" : "required";
     const revision = await readBackup(path, rule, async (backup) => {
@@ -74,6 +77,10 @@ export async function restore(path: string, options: RestoreOptions): Promise<Re
         throw error.code === "EEXIST" ? notEmpty() : error;
       });
       ownsUnfinished = true;
+      // A server may have started while the backup was verified, or still run although its files were deleted. One
+      // that starts from now on finds the folder.
+      lock = await lockDirectoryShared(dataDir);
+      if (contents().length > 1) throw notEmpty();
       return createMemberFolder(unfinished, cluster, backup, options.bumpRevision);
     });
     await disk.rename(UNFINISHED_FOLDER, MEMBER_FOLDER);
@@ -84,9 +91,12 @@ export async function restore(path: string, options: RestoreOptions): Promise<Re
     if (isNew) await rmdir(dataDir).catch(() => {});
     if (error instanceof NoSpace || isNoSpace(error))
       throw new EnvironmentError(`no space is left on the disk of ${dataDir}: nothing was restored`);
+    if (error instanceof DirectoryInUse) throw new EnvironmentError(`${error.message}: stop it first`);
     if (error instanceof BackupError || error instanceof BackendError || isSystemError(error))
       throw new EnvironmentError(messageOf(error));
     throw error;
+  } finally {
+    await lock?.release();
   }
 }
 

@@ -4,7 +4,7 @@ import { messageOf } from "../../base/error-message.ts";
 import { hex, type MemberId } from "../../base/ids.ts";
 import { withMethods } from "../../base/with-methods.ts";
 import { nodeClock } from "../../env/node/clock.ts";
-import type { DirectoryLock } from "../../env/node/disk.ts";
+import type { DirectoryLock } from "../../env/node/directory-lock.ts";
 import { randomPrng } from "../../env/node/random-prng.ts";
 import type { StreamListener } from "../../env/streams.ts";
 import type { Trace } from "../../env/trace.ts";
@@ -73,7 +73,7 @@ export async function startServer(
   onExit: ExitHandlers,
   readReplicas?: ReadReplicas,
 ): Promise<RunningServer> {
-  const lock = await lockDataDirectory(given);
+  const lock = await lockDataDirectory(given, trace);
   const config = given.pod === null ? await resolveInitialCluster(given, trace) : given;
   const { knobs = KNOBS } = hooks;
   const durations = new LatencyHistograms();

@@ -30,7 +30,7 @@ import { writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { Interrupt, stoppedBy } from "../../../src/commands/shared/interrupt.ts";
-import { lockDirectory } from "../../../src/env/node/disk.ts";
+import { lockDirectory } from "../../../src/env/node/directory-lock.ts";
 import { contextFile, drawFile, extendDraw, labelledMutations } from "./draw.ts";
 import { type Entry, entriesOf, resultText, subsumes } from "./entries.ts";
 import { placeOf } from "./mutation.ts";

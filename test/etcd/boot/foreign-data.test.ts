@@ -4,6 +4,7 @@ import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { SILENT } from "../../../src/env/trace.ts";
 import { boltFileOf } from "../../../src/etcd/bolt/write.ts";
 import { lockDataDirectory } from "../../../src/etcd/boot/data-directory.ts";
 import { EnvironmentError } from "../../../src/etcd/boot/environment.ts";
@@ -42,7 +43,7 @@ test("Go etcd's data and an unfinished restore are refused, while our own data a
   );
   mkdirSync(join(folder, "member.restoring"));
   await assert.rejects(
-    lockDataDirectory(config),
+    lockDataDirectory(config, SILENT),
     (error: Error) =>
       error instanceof EnvironmentError && /remove \S+\/member\.restoring and restore/.test(error.message),
   );

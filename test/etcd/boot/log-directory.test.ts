@@ -7,6 +7,7 @@ import { mkdirSync, mkdtempSync, readdirSync, renameSync, writeFileSync } from "
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { SILENT } from "../../../src/env/trace.ts";
 import { lockDataDirectory } from "../../../src/etcd/boot/data-directory.ts";
 import { hasLog, otherLogDirectory, whyLogIsElsewhere } from "../../../src/etcd/boot/log-directory.ts";
 import { type Config, parseConfig } from "../../../src/etcd/config/config.ts";
@@ -37,7 +38,7 @@ test("a data directory whose WAL is not at the configured location is refused an
   assert.match(String(reasons()[0]), /^no WAL for the data in \S+: start with the previous --wal-dir$/);
   assert.match(String(whyLogIsElsewhere(configOf(folder, `${folder}/other`))), /found in \S+\/other: start with/);
   assert.equal(reasons()[1], null);
-  await assert.rejects(lockDataDirectory(usual), /start with the previous --wal-dir$/);
+  await assert.rejects(lockDataDirectory(usual, SILENT), /start with the previous --wal-dir$/);
   assert.deepEqual(readdirSync(`${folder}/data/member`), ["snap"]);
   mkdirSync(`${folder}/data/member/wal`);
   assert.match(String(reasons()[1]), /found two WALs, \S+\/data\/member\/wal and \S+\/logs\/wal: move/);
@@ -57,5 +58,5 @@ test("the error for an unusable directory names its flag", async (context) => {
   const folder = folderOf(context);
   writeFileSync(`${folder}/file`, "");
   const reason = /^EnvironmentError: --wal-dir \S+\/file\/logs cannot be used: ENOTDIR/;
-  await assert.rejects(lockDataDirectory(configOf(folder, `${folder}/file/logs`)), reason);
+  await assert.rejects(lockDataDirectory(configOf(folder, `${folder}/file/logs`), SILENT), reason);
 });
