@@ -36,6 +36,39 @@ subjects:
   - kind: ServiceAccount
     name: etcd
 ---
+# Whatever reaches the peer port can act as a member, so only the members may. This needs a network plugin that enforces
+# policies.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: etcd
+  labels:
+    app.kubernetes.io/name: etcd-ts
+    app.kubernetes.io/instance: etcd
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: etcd-ts
+      app.kubernetes.io/instance: etcd
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: etcd-ts
+              app.kubernetes.io/instance: etcd
+      ports:
+        - { protocol: TCP, port: 2380 }
+    # A policy closes every port that it does not name, so this rule leaves the others open, as for a metrics port or a
+    # sidecar. Policies add up: delete it if one of your own limits the clients. The client port has an entry of its
+    # own, because some plugins ignore endPort.
+    - ports:
+        - { protocol: TCP, port: 2379 }
+        - { protocol: TCP, port: 1, endPort: 2378 }
+        - { protocol: TCP, port: 2381, endPort: 65535 }
+        - { protocol: UDP }
+        - { protocol: SCTP }
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

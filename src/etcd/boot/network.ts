@@ -90,7 +90,7 @@ function tlsOptions(
       ...common,
       secrets: listening,
       requireClientCert,
-      ...(config.addressCheck !== "skip" && { checkAddress: peerAddressCheck(config.addressCheck, trace, nodeClock) }),
+      ...(config.checksAddress && { checkAddress: peerAddressCheck(nodeClock) }),
       handshakeFailed: (remote, error) => {
         // OpenSSL's full message is long, so log only its `reason` if there is one.
         const { reason = error.message } = error as { readonly reason?: string };

@@ -1,67 +1,56 @@
 /** Checks a peer's certificate against the IP address that the peer connects from, by Go etcd's rules. */
 
 import { createHash } from "node:crypto";
-import { lookup, lookupService } from "node:dns/promises";
+import { Resolver as DnsResolver, lookup, lookupService } from "node:dns/promises";
 import { messageOf } from "../../base/error-message.ts";
 import type { Clock } from "../../env/clock.ts";
 import { type AltNames, altNamesOf, canonicalIp, coversHost } from "../../env/node/certificate-names.ts";
-import { rateLimited } from "../../env/rate-limited-trace.ts";
-import type { Trace } from "../../env/trace.ts";
 
-/** Forward and reverse DNS lookups. Both reject if there is no record. */
+/** Forward and reverse DNS lookups. All reject if there is no record. */
 export interface Resolver {
   addressesOf(name: string): Promise<readonly string[]>;
+  /** The address's first name, which may come from /etc/hosts. */
   namesOf(address: string): Promise<readonly string[]>;
+  /** All of its PTR records. A pod has one for each Service that selects it, in no fixed order. */
+  pointersOf(address: string): Promise<readonly string[]>;
 }
 
-/** Uses the system resolver, so that /etc/hosts applies. */
+/** With the default timeouts, a silent name server would hold a result for longer than a handshake may take. */
+const PTR_QUERY = { timeout: 2_000, tries: 2 };
+/** Uses the system resolver where it can, so that /etc/hosts applies. */
 const SYSTEM_RESOLVER: Resolver = {
   addressesOf: async (name) => (await lookup(name, { all: true })).map(({ address }) => address),
   namesOf: async (address) => [(await lookupService(address, 0)).hostname],
+  pointersOf: (address) => new DnsResolver(PTR_QUERY).reverse(address),
 };
 /** How long a check's result is cached. Short, because a new pod's DNS record often appears seconds after the pod. */
 const RESULT_TTL_MS = 5_000;
 const RESULTS_MAX = 256;
-const WARNING_INTERVAL_MS = 60_000;
-/** Rate limit for address mismatch warnings: enough for one per peer of a large cluster. */
-const WARNINGS_PER_INTERVAL = 10;
+const REMEDY = "behind a proxy or NAT, set --peer-skip-client-san-verification";
 
 /**
  * Returns the check for a peer listener. It takes a DER certificate and an IP address, and resolves to the reason for
- * rejecting the peer, or null. In mode "warn" it resolves to null immediately and logs a mismatch later, so that DNS
- * never delays a peer.
+ * rejecting the peer, or null.
  */
 export function peerAddressCheck(
-  mode: "warn" | "enforce",
-  trace: Trace,
   clock: Clock,
   resolver: Resolver = SYSTEM_RESOLVER,
 ): (certificate: Uint8Array, address: string) => Promise<string | null> {
-  const log = rateLimited(trace, clock, WARNINGS_PER_INTERVAL, WARNING_INTERVAL_MS);
   /** Caches results, so that a peer in a reconnect loop cannot fill the thread pool with DNS lookups. */
   const results = new Map<string, { expiresMs: number; readonly mismatch: Promise<string | null> }>();
-  return async (certificate, address) => {
+  return (certificate, address) => {
     const key = `${address} ${createHash("sha256").update(certificate).digest("hex")}`;
-    let result = results.get(key);
-    if (result === undefined || result.expiresMs <= clock.monotonicMs()) {
-      const mismatch = whyMismatched(certificate, address, resolver).catch(messageOf);
-      const started = { expiresMs: Number.POSITIVE_INFINITY, mismatch };
-      result = started;
-      results.delete(key);
-      if (results.size >= RESULTS_MAX) results.delete(results.keys().next().value as string);
-      results.set(key, started);
-      void mismatch.then((error) => {
-        const isWarned = mode === "warn" && error !== null;
-        started.expiresMs = clock.monotonicMs() + (isWarned ? WARNING_INTERVAL_MS : RESULT_TTL_MS);
-        if (isWarned)
-          log.warn("accepted a peer whose certificate does not match its address", {
-            "remote-addr": address,
-            error,
-            hint: "--peer-enforce-client-san-verification rejects it, --peer-skip-client-san-verification skips the check",
-          });
-      });
-    }
-    return mode === "enforce" ? result.mismatch : null;
+    const cached = results.get(key);
+    if (cached !== undefined && cached.expiresMs > clock.monotonicMs()) return cached.mismatch;
+    const mismatch = whyMismatched(certificate, address, resolver).then((why) => why && `${why}; ${REMEDY}`, messageOf);
+    const started = { expiresMs: Number.POSITIVE_INFINITY, mismatch };
+    results.delete(key);
+    if (results.size >= RESULTS_MAX) results.delete(results.keys().next().value as string);
+    results.set(key, started);
+    void mismatch.then(() => {
+      started.expiresMs = clock.monotonicMs() + RESULT_TTL_MS;
+    });
+    return mismatch;
   };
 }
 
@@ -75,17 +64,25 @@ async function whyMismatched(certificate: Uint8Array, address: string, resolver:
 }
 
 /**
- * Whether a DNS SAN resolves to the address, or the address's PTR record matches a SAN. As in Go etcd, a wildcard
- * matches at any depth.
+ * Whether a DNS SAN resolves to the address, or one of the address's names matches a SAN. As in Go etcd, a wildcard
+ * matches at any depth. The first match decides, so a lookup that hangs does not keep out a peer that another admits.
  */
-async function resolvesTo({ dns }: AltNames, address: string, resolver: Resolver): Promise<boolean> {
+function resolvesTo({ dns }: AltNames, address: string, resolver: Resolver): Promise<boolean> {
   const isWildcard = (name: string): boolean => name.startsWith("*.");
-  for (const name of dns.filter((each) => !isWildcard(each))) {
-    const found = await resolver.addressesOf(name).catch(() => []);
-    if (found.map(canonicalIp).includes(canonicalIp(address))) return true;
-  }
-  const found = await resolver.namesOf(address).catch(() => []);
-  return found
-    .map((name) => name.replace(/\.$/, ""))
-    .some((name) => dns.some((each) => (isWildcard(each) ? name.endsWith(each.slice(1)) : name === each)));
+  const isCovered = (name: string): boolean =>
+    dns.some((each) => (isWildcard(each) ? name.endsWith(each.slice(1)) : name === each));
+  const ip = canonicalIp(address);
+  const forward = async (): Promise<boolean> => {
+    // One name at a time, because a shared certificate may have dozens, and each lookup takes a thread.
+    for (const name of dns.filter((each) => !isWildcard(each))) {
+      const found = await resolver.addressesOf(name).catch(() => []);
+      if (found.map(canonicalIp).includes(ip)) return true;
+    }
+    return false;
+  };
+  const reverse = [resolver.namesOf(address), resolver.pointersOf(address)].map(async (names) =>
+    (await names).some((name) => isCovered(name.replace(/\.$/, ""))),
+  );
+  const matches = [forward(), ...reverse].map(async (isMatch) => (await isMatch) || Promise.reject());
+  return Promise.any(matches).catch(() => false);
 }

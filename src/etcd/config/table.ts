@@ -206,13 +206,10 @@ export const TABLE: Readonly<Record<string, FlagRow>> = {
   ),
   "self-signed-cert-validity": supported("YEARS", "validity of generated certificates (default: 1)"),
   "peer-skip-client-san-verification": switched(
-    supported("BOOL", "do not check a peer's certificate against its IP address (default: false)"),
+    supported("BOOL", "accept a peer whose certificate does not match its IP address (default: false)"),
   ),
   "peer-enforce-client-san-verification": switched(
-    supported(
-      "BOOL",
-      "reject, as etcd does, a peer whose certificate does not match its IP address (default: only warn)",
-    ),
+    ignored("peers' addresses are checked unless --peer-skip-client-san-verification is set", "true"),
   ),
   cors: supported("ORIGIN,...", "origins allowed by CORS (default: *)"),
   "host-whitelist": supported("HOST,...", "Host header values accepted over plain HTTP (default: *)"),

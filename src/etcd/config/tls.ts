@@ -24,8 +24,8 @@ export interface TlsConfig {
    */
   readonly allowedNames: readonly string[];
   readonly allowedHosts: readonly string[];
-  /** What to do when a peer's certificate does not match the address it connects from. */
-  readonly addressCheck: "skip" | "warn" | "enforce";
+  /** Whether a required certificate must also match the address that the connection comes from. */
+  readonly checksAddress: boolean;
   /** Path of the certificate revocation list, if any. */
   readonly revokedFile: string | null;
   readonly minVersion: TlsVersion;
@@ -80,7 +80,6 @@ export function tlsConfig(
   const secure = urls.find((url) => url.secure);
   const wantsCert = values.bool(`${prefix}client-cert-auth`, false);
   const switches = ["client-cert-auth", "auto-tls"].map((flag) => `${prefix}${flag}`);
-  if (side === "peer") switches.push("peer-enforce-client-san-verification");
   const tlsFlag = [...switches.filter((flag) => values.bool(flag, false)), ...TLS_FLAGS[side]].find((flag) =>
     values.text(flag, ""),
   );
@@ -98,9 +97,9 @@ export function tlsConfig(
     );
   const allowedNames = values.list(`${side}-cert-allowed-cn`);
   const allowedHosts = values.list(`${side}-cert-allowed-hostname`);
-  const addressCheck = side === "peer" ? peerAddressCheck(values) : "skip";
+  const checksAddress = side === "peer" && !values.bool("peer-skip-client-san-verification", false);
   const revokedFile = values.text(`${side}-crl-file`, "") || null;
-  const hasRules = revokedFile !== null || allowedNames.length + allowedHosts.length > 0 || addressCheck === "enforce";
+  const hasRules = revokedFile !== null || allowedNames.length + allowedHosts.length > 0;
   if (caFile === "" && (wantsCert || hasRules))
     throw new ConfigError(`--${prefix}trusted-ca-file is required to verify certificates`);
   return {
@@ -109,7 +108,7 @@ export function tlsConfig(
     revokedFile,
     certFile,
     keyFile,
-    addressCheck,
+    checksAddress,
     ...dialling(values, side, { certFile, keyFile }),
     caFile: caFile || null,
     // As in etcd, setting a CA bundle implies that client certificates are required.
@@ -119,13 +118,6 @@ export function tlsConfig(
     ...versions(values),
     ciphers: cipherSuites(values),
   };
-}
-
-function peerAddressCheck(values: Values): TlsConfig["addressCheck"] {
-  const [skip, enforce] = ["peer-skip-client-san-verification", "peer-enforce-client-san-verification"] as const;
-  if (!values.bool(enforce, false)) return values.bool(skip, false) ? "skip" : "warn";
-  if (values.bool(skip, false)) throw new ConfigError(`--${skip} and --${enforce} are mutually exclusive`);
-  return "enforce";
 }
 
 /** Returns the auto-TLS settings, or null if auto-TLS is off or certificate files are given. */

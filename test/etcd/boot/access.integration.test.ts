@@ -253,21 +253,19 @@ test("an allowed common name is also required of a dialled peer, which is sent n
   );
 });
 
-test("a peer whose certificate names another address: a warning by default, rejected on request", async (context) => {
+test("a peer whose certificate names another address is rejected, unless the check is skipped", async (context) => {
   const elsewhere = issue("elsewhere", { by: ca, hosts: ["127.0.0.2"] });
-  const warning = /accepted a peer whose certificate does not match its address/;
-  const lenient = await start(context, "peer");
-  for (const pair of [good, elsewhere, elsewhere]) assert.equal(await lenient.admits(pair), true);
-  assert.equal(lenient.logged(warning), 1);
-  const strict = await start(context, "peer", {}, "--peer-enforce-client-san-verification");
-  assert.deepEqual([await strict.admits(good), await strict.admits(elsewhere)], [true, false]);
-  assert.equal(
-    strict.logged(/rejected connection on peer endpoint.*does not match any of the certificate's IP addresses/),
-    1,
-  );
-  const skipping = await start(context, "peer", {}, "--experimental-peer-skip-client-san-verification");
-  for (const member of [skipping, await start(context, "client")])
-    assert.deepEqual([await member.admits(elsewhere), member.logged(warning)], [true, 0]);
+  for (const flags of [[], ["--peer-enforce-client-san-verification"]]) {
+    const strict = await start(context, "peer", {}, ...flags);
+    assert.deepEqual([await strict.admits(good), await strict.admits(elsewhere)], [true, false]);
+    assert.equal(
+      strict.logged(/rejected connection on peer endpoint.*does not match any of the certificate's IP addresses/),
+      1,
+    );
+  }
+  for (const flag of ["--peer-skip-client-san-verification", "--experimental-peer-skip-client-san-verification"])
+    assert.equal(await (await start(context, "peer", {}, flag)).admits(elsewhere), true, flag);
+  assert.equal(await (await start(context, "client")).admits(elsewhere), true);
 });
 
 test("1,050 idle connections do not lock out a client, and their eviction is logged", async (context) => {

@@ -7,7 +7,6 @@ import { altNamesOf, coversHost } from "../../../src/env/node/certificate-names.
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { pemBlocks, readTlsFile, trustOnly, writePem } from "../../../src/env/node/pem.ts";
 import { issue, revocationList } from "../../../src/env/node/pki.ts";
-import { SILENT } from "../../../src/env/trace.ts";
 import { peerAddressCheck } from "../../../src/etcd/boot/peer-address.ts";
 import { revokedSerials } from "../../../src/etcd/boot/revocations.ts";
 import fc from "../../support/fast-check.ts";
@@ -49,8 +48,12 @@ test("a peer's address matches by IP entry, forward lookup or PTR record, and re
     lookups++;
     return records.get(key) ?? Promise.reject(new Error("ENOTFOUND"));
   };
-  const resolver = { addressesOf: (name: string) => find(forward, name), namesOf: (ip: string) => find(reverse, ip) };
-  const check = peerAddressCheck("enforce", SILENT, { ...nodeClock, monotonicMs: () => nowMs }, resolver);
+  const resolver = {
+    addressesOf: (name: string) => find(forward, name),
+    namesOf: (ip: string) => find(reverse, ip),
+    pointersOf: async () => [],
+  };
+  const check = peerAddressCheck({ ...nodeClock, monotonicMs: () => nowMs }, resolver);
   const cases: readonly (readonly [readonly string[], string, boolean])[] = [
     [[], "10.0.0.1", true],
     [["10.0.0.1"], "::ffff:10.0.0.1", true],
@@ -72,8 +75,10 @@ test("a peer's address matches by IP entry, forward lookup or PTR record, and re
   nowMs += 5_000;
   assert.equal(await check(late, "10.0.0.5"), null);
   const never = (): Promise<never> => new Promise(() => {});
-  const warnOnly = peerAddressCheck("warn", SILENT, nodeClock, { addressesOf: never, namesOf: never });
-  assert.equal(await warnOnly(late, "10.0.0.5"), null, "a hanging resolver delays no peer by default");
+  const pointersOf = async () => ["10-0-0-5.clients.test", "pod.peers.test"];
+  const hanging = peerAddressCheck(nodeClock, { addressesOf: never, namesOf: never, pointersOf });
+  const pod = certificateFor("late.test", "*.peers.test");
+  assert.equal(await hanging(pod, "10.0.0.5"), null, "any PTR record admits a peer, while other lookups hang");
 });
 
 /** Generates copies of `bytes` with a few bytes overwritten, and sometimes truncated. */

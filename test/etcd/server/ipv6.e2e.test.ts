@@ -35,7 +35,6 @@ async function startCluster(t: TestContext, folder: string, host: string) {
   const servers = members.map(({ name, client, peer, metrics }) => {
     const flags = [
       ...tls,
-      "--peer-enforce-client-san-verification",
       `--listen-client-urls=https://0.0.0.0:${client}`,
       `--listen-peer-urls=https://0.0.0.0:${peer}`,
       `--listen-metrics-urls=http://0.0.0.0:${metrics}`,

@@ -44,6 +44,7 @@ export function consistencyProblems(manifests: readonly Manifest[]): string[] {
     report("a drain must evict one member at a time");
   checkAccess(members, one("ServiceAccount"), one("Role"), one("RoleBinding"), report);
   if (at(job, `${POD}/automountServiceAccountToken`) !== false) report("the Job needs no service account");
+  checkPolicy(one("NetworkPolicy"), members, report);
   checkMonitor(one("ServiceMonitor"), services, report);
   for (const pod of [members, job]) checkSecurity(pod, report);
   checkJob(job, members, one("PersistentVolumeClaim"), report);
@@ -128,6 +129,21 @@ function checkAccess(members: Manifest, account: Manifest, role: Manifest, bindi
   for (const [manifest, path, value] of wanted)
     if (!isDeepStrictEqual(at(manifest, path), value))
       report(`${manifest.kind}: ${path} must be ${JSON.stringify(value)}`);
+}
+
+/** Checks that only the members reach the peer port, and that everything reaches every other port. */
+function checkPolicy(policy: Manifest, members: Manifest, report: Report): void {
+  const peers = at(policy, "/spec/ingress/0/from/0/podSelector/matchLabels");
+  checkSelector(members, "the NetworkPolicy", at(policy, "/spec/podSelector/matchLabels"), report);
+  checkSelector(members, "the NetworkPolicy's rule for peers", peers, report);
+  const [client, peer] = ["client", "peer"].map((name) => Number(portOf(members, name))) as [number, number];
+  const others = [{ port: client }, { port: 1, endPort: client - 1 }, { port: peer + 1, endPort: 65535 }];
+  const ingress = [
+    { from: [{ podSelector: { matchLabels: peers } }], ports: [{ protocol: "TCP", port: peer }] },
+    { ports: [...others.map((range) => ({ protocol: "TCP", ...range })), { protocol: "UDP" }, { protocol: "SCTP" }] },
+  ];
+  if (!isDeepStrictEqual([at(policy, "/spec/policyTypes"), at(policy, "/spec/ingress")], [["Ingress"], ingress]))
+    report("the NetworkPolicy must limit the peer port to the members, and leave the other ports open");
 }
 
 function checkService(service: Manifest, members: Manifest, report: Report): void {

@@ -28,6 +28,7 @@ test("every manifest matches the schema of its kind", () => {
   const manifests = readManifests();
   assert.deepEqual(manifests.map(({ kind }) => kind).sort(), [
     "Job",
+    "NetworkPolicy",
     "PersistentVolumeClaim",
     "PodDisruptionBudget",
     "Role",
@@ -127,7 +128,7 @@ test("changing a referenced name or label in only one place is detected", () => 
   const relabelled = changed(manifests[set] as Manifest, (copy) => {
     (at(copy, "/spec/template/metadata/labels") as Fields)["app.kubernetes.io/instance"] = "other";
   });
-  assert.equal(consistencyProblems(manifests.with(set, relabelled)).length, 5);
+  assert.equal(consistencyProblems(manifests.with(set, relabelled)).length, 7);
 });
 
 test("etcd-ts serves the paths that the probes and Prometheus request", async (t) => {
