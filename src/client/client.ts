@@ -115,7 +115,7 @@ export class EtcdClient {
     this.#caller = caller;
     this.kv = new KvClient(caller);
     const requestsProgress = options.watchProgress ?? !pinned;
-    this.watch = new WatchClient({ balancer, clock, prng, login, requestsProgress });
+    this.watch = new WatchClient({ balancer, clock, prng, login, requestsProgress, kv: this.kv });
     this.lease = new LeaseClient({ caller, balancer, clock, timeoutMs });
     this.cluster = new ClusterClient(caller);
     this.auth = new AuthClient(caller);

@@ -138,10 +138,12 @@ async function observe(
   handler: LeaderHandler,
   cancellation: Cancellation,
 ): Promise<never> {
-  let reportedRevision = 0;
+  let reported: { readonly modRevision: number; readonly lease: bigint } | null = null;
   const report = ({ header, kv }: LeaderResponse): void => {
-    if (kv === null || kv.modRevision === reportedRevision || cancellation.isCancelled) return;
-    reportedRevision = kv.modRevision;
+    if (kv === null || cancellation.isCancelled) return;
+    // After a restore from a backup, the same revision may belong to another leader.
+    if (kv.modRevision === reported?.modRevision && kv.lease === reported.lease) return;
+    reported = kv;
     isolated(() => handler.leader({ header, kv }));
   };
   for (let wasReached = false; ; wasReached = true) {

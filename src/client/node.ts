@@ -11,6 +11,7 @@ import { tlsStreams } from "../env/node/streams-tls.ts";
 import { Etcd as PureEtcd } from "./app/etcd.ts";
 import { EtcdClient as PureClient, type ClientOptions as PureOptions } from "./client.ts";
 import { withDefaultScheme } from "./endpoints.ts";
+import { requireKnown } from "./request.ts";
 
 export { GrpcError, StatusCode } from "../grpc/status.ts";
 export type { Entry, RequestOptions, WatchEvent } from "./app/entries.ts";
@@ -63,7 +64,28 @@ export class EtcdClient extends PureClient {
   }
 }
 
+/** A client that ignored a misspelled `tls` would send its password unencrypted. */
+const OPTIONS: ReadonlySet<string> = new Set<keyof ClientOptions>([
+  "endpoints",
+  "timeoutMs",
+  "dialTimeoutMs",
+  "user",
+  "tls",
+  "healthChecks",
+  "watchProgress",
+  "syncIntervalMs",
+  "interceptors",
+  "pinned",
+  "messageLimits",
+  "network",
+  "secureNetwork",
+  "clock",
+  "prng",
+  "wrapChannel",
+]);
+
 function onNode(options: ClientOptions): PureOptions {
+  requireKnown(OPTIONS, options, "the client's options");
   const { network = nodeStreams, secureNetwork = tlsStreams(options.tls ?? {}), clock = nodeClock } = options;
   const { prng = randomPrng(), tls, endpoints: given } = options;
   const endpoints = tls && Array.isArray(given) ? given.map((text) => withDefaultScheme(text, "https")) : given;

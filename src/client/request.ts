@@ -1,8 +1,10 @@
 /**
- * Turns what a caller passes into a complete request message: strings become UTF-8, and wrong types never reach the
- * encoder.
+ * Turns what a caller passes into a complete request message: strings become UTF-8, and neither wrong types nor
+ * unknown fields get past it.
  */
+import { nearest } from "../base/nearest.ts";
 import type { FieldInfo, MessageCodec } from "../proto/wire.ts";
+import { isPassedOn } from "./passed-on.ts";
 
 /** A key, value or name. A string stands for its UTF-8 encoding. */
 export type Bytes = Uint8Array | string;
@@ -27,12 +29,9 @@ interface Schema {
   readonly fields: readonly FieldInfo[];
   /** The members of each oneof, keyed by the property that holds it. */
   readonly oneofs: readonly (readonly [string, readonly FieldInfo[]])[];
-  /** The unknown fields that were already warned about. */
-  readonly reported: Set<string>;
 }
 
-/** Maximum number of warnings per message type, so that data passed as field names cannot fill memory and stderr. */
-const WARNINGS_MAX = 32;
+const ONEOF_PROPERTIES: ReadonlySet<string> = new Set(["kind", "value"]);
 
 const ID_MIN = -(2n ** 63n);
 const ID_MAX = 2n ** 64n - 1n;
@@ -48,15 +47,14 @@ const utf8 = new TextEncoder();
 
 /**
  * The complete message for `input`, nested messages included; `input` is not modified. Throws TypeError, naming `label`
- * and the field, for a value of the wrong type. An unknown field is ignored, with one process warning per message type
- * and field.
+ * and the field, for an unknown field or a value of the wrong type.
  * @internal
  */
 export function toMessage<Message>(codec: MessageCodec<Message>, input: unknown, label: string): Message {
   if (typeof input !== "object" || input === null || Array.isArray(input) || ArrayBuffer.isView(input))
     throw wrongType(label, "an object", input);
   const schema = schemaOf(codec as MessageCodec<unknown>);
-  for (const key in input) if (!schema.properties.has(key)) warnOnce(schema, label, key);
+  requireKnown(schema.properties, input, label);
   const message = codec.create(input) as Record<string, unknown>;
   for (const field of schema.fields) {
     const given = message[field.key];
@@ -69,10 +67,28 @@ export function toMessage<Message>(codec: MessageCodec<Message>, input: unknown,
     const member = members.find(({ key }) => key === given.kind);
     if (member === undefined)
       throw new TypeError(`${label}: ${property}.kind must be one of ${members.map(({ key }) => key).join(", ")}`);
+    requireKnown(ONEOF_PROPERTIES, given, `${label}: ${property}`);
     const value = toValue(member, given.value ?? undefined, label);
     if (value !== given.value) message[property] = { kind: member.key, value };
   }
   return message as Message;
+}
+
+/**
+ * Throws TypeError if `options` has a field of the request that `input` lacks, as in `put({ key }, { lease })`.
+ * @internal
+ */
+export function requireNoneMisplaced(
+  codec: MessageCodec<unknown>,
+  input: object,
+  options: object,
+  label: string,
+): void {
+  for (const key in options) {
+    const isMisplaced = schemaOf(codec).properties.has(key) && !(key in input);
+    if (isMisplaced && (options as Record<string, unknown>)[key] !== undefined)
+      throw new TypeError(`${label}: ${key} belongs in the request, not in the options`);
+  }
 }
 
 /**
@@ -143,20 +159,23 @@ function schemaOf(codec: MessageCodec<unknown>): Schema {
       properties: new Set(all.map(({ key, oneof }) => oneof ?? key)),
       fields: all.filter(({ type, oneof }) => type !== "bool" && oneof === undefined),
       oneofs: [...oneofs].map((property) => [property, all.filter(({ oneof }) => oneof === property)]),
-      reported: new Set(),
     };
     schemas.set(codec, schema);
   }
   return schema;
 }
 
-function warnOnce({ properties, reported }: Schema, label: string, key: string): void {
-  if (reported.has(key) || reported.size >= WARNINGS_MAX) return;
-  reported.add(key);
-  const known = [...properties].join(", ");
-  process.emitWarning(`${label}: unknown field ${JSON.stringify(key)} is ignored (known fields: ${known})`, {
-    code: "FAULTLINE_UNKNOWN_FIELD",
-  });
+/**
+ * Throws TypeError for a field that would have no effect, such as a misspelled guard of a write.
+ * @internal
+ */
+export function requireKnown(known: ReadonlySet<string>, input: object, label: string): void {
+  for (const key in input) {
+    if (known.has(key) || (input as Record<string, unknown>)[key] === undefined || isPassedOn(input, key)) continue;
+    const meant = nearest(key, [...known]);
+    const hint = meant === null ? `the fields are ${[...known].join(", ")}` : `did you mean ${meant}?`;
+    throw new TypeError(`${label}: unknown field ${JSON.stringify(key)}: ${hint}`);
+  }
 }
 
 /** Builds the error for a value of the wrong type. It names the type and not the value, which may be a password. */

@@ -19,7 +19,7 @@ import {
 } from "./errors.ts";
 import { LOGIN_LATE, OLD_REVISION } from "./login.ts";
 import { needsLeader } from "./needs-leader.ts";
-import { type Input, toMessage, toTimeoutMs } from "./request.ts";
+import { type Input, requireNoneMisplaced, toMessage, toTimeoutMs } from "./request.ts";
 import type { Route } from "./route.ts";
 import type { RouteUser } from "./route-users.ts";
 
@@ -67,7 +67,7 @@ export class Caller {
 
   /**
    * Resolves with the response, or rejects with a GrpcError. If its `reached` is false, no attempt had an effect.
-   * Rejects with TypeError if `input` has a value of the wrong type.
+   * Rejects with TypeError if `input` has an unknown field or a value of the wrong type.
    */
   call<Q, S>(
     method: Method<Q, S>,
@@ -77,6 +77,7 @@ export class Caller {
   ): Promise<S> {
     return new Promise((resolve, reject) => {
       const request = toMessage(method.request as MessageCodec<Q>, input, method.path);
+      requireNoneMisplaced(method.request as MessageCodec<unknown>, input, options, method.path);
       const effect = typeof effectOf === "function" ? effectOf(request) : effectOf;
       new PendingCall(this, method, request, effect, options, resolve, reject).start();
     });

@@ -73,7 +73,7 @@ interface Operations {
   txn(request: Input<TxnRequest>): RequestOp;
 }
 
-/** Builds the operations for `success` and `failure`. Each throws TypeError for a value of the wrong type. */
+/** Builds the operations for `success` and `failure`. Each throws TypeError for an unknown field or a wrong type. */
 export const op: Operations = {
   range: (request) => ({ request: { kind: "requestRange", value: toMessage(RangeRequest, request, "op.range") } }),
   put: (request) => ({ request: { kind: "requestPut", value: toMessage(PutRequest, request, "op.put") } }),

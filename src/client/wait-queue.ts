@@ -214,7 +214,7 @@ export class WaitQueue {
 
 /**
  * Watches from the revision after `header`. Resolves when the keys should be read again: `isDone` returned true, a
- * watch ended (as after a compaction), or the recheck is due. Rejects on cancellation.
+ * watch ended (as after a compaction or a restore), or the recheck is due. Rejects on cancellation.
  * @internal
  */
 export async function follow(

@@ -12,6 +12,7 @@ import { isolated, rethrowLater } from "./callbacks.ts";
 import { isOverflow, isTransient } from "./errors.ts";
 import type { Login } from "./login.ts";
 import { type Input, toMessage } from "./request.ts";
+import { RestoreCheck, type RestoreCheckOptions } from "./restore-check.ts";
 import type { Route } from "./route.ts";
 import { WatchProgress } from "./watch-progress.ts";
 
@@ -33,6 +34,16 @@ export interface WatchHandler {
    * @internal
    */
   advanced?(revision: number): void;
+  /**
+   * A revision that the store is known to have had, such as that of the listing which the watch continues.
+   * @internal
+   */
+  readonly seenRevision?: number;
+  /**
+   * The member is behind a revision that the watch has seen, and the read that was to rule out a restore has failed.
+   * @internal
+   */
+  mayBeRestored?(): void;
   /** The last callback, called exactly once. `error` is null after `cancel` or `close`. */
   closed(error: WatchError | null): void;
 }
@@ -41,11 +52,14 @@ export class WatchError extends Error {
   override readonly name = "WatchError";
   /** Nonzero if the watch fell behind a compaction: the oldest revision that can still be watched. */
   readonly compactRevision: number;
+  /** Whether the store has gone back to before a revision that the watch has seen, as after a restore from a backup. */
+  readonly restored: boolean;
   /** The server's cancel response, if the server ended the watch. */
   readonly response: WatchResponse | null;
 
-  constructor(message: string, response: WatchResponse | null = null) {
+  constructor(message: string, response: WatchResponse | null = null, restored = false) {
     super(message);
+    this.restored = restored;
     this.response = response;
     this.compactRevision = response?.compactRevision ?? 0;
   }
@@ -63,6 +77,10 @@ interface Watcher {
   readonly overlaps: boolean;
   /** The revision to resume from; 0 until the server has reported the current revision. */
   nextRevision: number;
+  /** The highest revision that the store is known to have had. */
+  seenRevision: number;
+  /** The revision in the watch's last response. */
+  memberRevision: number;
   /** The watch's ID on the current stream; null until the server has confirmed it. */
   id: bigint | null;
   /** The store's revision when the watch was created on the current stream. */
@@ -94,7 +112,7 @@ const OVERFLOW_FORGOTTEN_MS = 60_000;
 
 /**
  * Watches keys. All watches share one stream; when it breaks, each resumes on a new one after the last revision it saw,
- * so no event is lost or repeated.
+ * so no event is lost or repeated. A watch ends if the store turns out to have been restored to an earlier revision.
  *
  * The client proposes the watch IDs, which lets it create many watches in one round trip. If the server refuses them
  * (kine) or ignores them (etcd's gRPC proxy), it creates one watch at a time, since only the order of the responses
@@ -106,6 +124,7 @@ export class WatchClient {
   readonly #prng: Prng;
   readonly #login: Login | null;
   readonly #requestsProgress: boolean;
+  readonly #restoreCheck: RestoreCheck<Watcher>;
   readonly #watchers = new Set<Watcher>();
   /** The watchers whose create request has not been sent on the current stream. */
   #unsent = new Set<Watcher>();
@@ -131,12 +150,19 @@ export class WatchClient {
     readonly prng: Prng;
     readonly login: Login | null;
     readonly requestsProgress: boolean;
+    readonly kv: RestoreCheckOptions<Watcher>["kv"];
   }) {
     this.#requestsProgress = options.requestsProgress;
     this.#login = options.login;
     this.#balancer = options.balancer;
     this.#clock = options.clock;
     this.#prng = options.prng;
+    this.#restoreCheck = new RestoreCheck<Watcher>({
+      kv: options.kv,
+      clock: options.clock,
+      restored: (watcher, revision, seen) => this.#cancel(watcher, restoredTo(revision, seen)),
+      failed: (watcher) => watcher.handler.mayBeRestored?.(),
+    });
   }
 
   /**
@@ -182,6 +208,8 @@ export class WatchClient {
       handler,
       overlaps,
       nextRevision: request.startRevision,
+      seenRevision: handler.seenRevision ?? 0,
+      memberRevision: 0,
       id: null,
       createdRevision: 0,
       earlierProgressRequests: 0,
@@ -255,6 +283,7 @@ export class WatchClient {
   #end(watcher: Watcher, error: WatchError | null): void {
     if (!this.#watchers.delete(watcher)) return;
     this.#unsent.delete(watcher);
+    this.#restoreCheck.delete(watcher);
     if (watcher.id !== null) this.#live.delete(watcher.id);
     if (this.#watchers.size === 0 && this.#stream !== null) this.#idle = this.#clock.after(IDLE_MS, () => this.#drop());
     isolated(() => watcher.handler.closed(error));
@@ -317,6 +346,7 @@ export class WatchClient {
       const watcher = this.#live.get(response.watchId);
       // The watch was cancelled locally, and the server has not seen the cancellation yet.
       if (watcher === undefined) return;
+      noteRevision(watcher, Math.max(response.header?.revision ?? 0, response.events.at(-1)?.kv?.modRevision ?? 0));
       if (!response.canceled) this.#deliver(watcher, response);
       // Go etcd keeps a compacted watch until it is cancelled, and ignores the stream's progress requests meanwhile.
       else if (this.#mayRequestProgress) this.#cancel(watcher, refusal(response));
@@ -336,6 +366,7 @@ export class WatchClient {
     const revision = response.header?.revision ?? 0;
     for (const watcher of [...this.#live.values()]) {
       if (progress.hasRequested && !isCovered(watcher, revision, progress.responses)) continue;
+      noteRevision(watcher, revision);
       if (recipient === "application") this.#deliver(watcher, response);
       else advance(watcher, Math.min(revision, progress.revisionLimit));
     }
@@ -355,6 +386,10 @@ export class WatchClient {
       watcher.id = watchId;
       watcher.createdRevision = response.header?.revision ?? Number.POSITIVE_INFINITY;
       this.#live.set(watchId, watcher);
+      const revision = response.header?.revision ?? 0;
+      // etcd's gRPC proxy may confirm a watch with its start revision, which the store need not have reached.
+      noteRevision(watcher, !this.#proposesIds && revision === watcher.nextRevision ? 0 : revision);
+      this.#restoreCheck.check(watcher);
       if (this.#mayRequestProgress) this.#progress?.start(response.header);
       this.#deliver(watcher, response);
     } else if (!this.#proposesIds) {
@@ -400,6 +435,11 @@ function deliver(watcher: Watcher, response: WatchResponse): void {
   watcher.handler.events(events, response);
 }
 
+function noteRevision(watcher: Watcher, revision: number): void {
+  watcher.memberRevision = revision;
+  watcher.seenRevision = Math.max(watcher.seenRevision, revision);
+}
+
 /** Makes the watch resume after `revision`. Returns false, and does not, in the middle of a fragmented response. */
 function advance(watcher: Watcher, revision: number): boolean {
   if (watcher.fragments.length > 0) return false;
@@ -420,6 +460,11 @@ function isCovered(watcher: Watcher, revision: number, nth: number): boolean {
 function refusal(response: WatchResponse): WatchError {
   const reason = response.compactRevision !== 0 ? COMPACTED : response.cancelReason || "watch cancelled by the server";
   return new WatchError(reason, response);
+}
+
+function restoredTo(revision: number, seen: number): WatchError {
+  const message = `the store is at revision ${revision}, but had reached ${seen}: it was restored or has lost writes`;
+  return new WatchError(message, null, true);
 }
 
 function causedBy(message: string, cause: unknown): WatchError {

@@ -12,12 +12,15 @@ const OBJECT_BYTES = 256;
  * Yields the responses of a watch in order; one without events is a progress notification. When the backlog reaches its
  * limit, the watch is cancelled, and created again at the next revision once the backlog is consumed, so the server's
  * history is the buffer. Throws WatchError after the last response if the server ends the watch, as it does when that
- * history has been compacted. Returns when the client is closed.
+ * history has been compacted, or if the store was restored to an earlier revision. Returns when the client is closed.
+ * `seenRevision` is one that the store is known to have had.
  */
 export async function* pacedWatch(
   client: Pick<WatchClient, "watch">,
   request: WatchCreateRequest,
+  seenRevision = 0,
 ): AsyncGenerator<WatchResponse> {
+  let seen = seenRevision;
   for (let startRevision = request.startRevision; ; ) {
     const backlog = new Queue<WatchResponse>();
     let bytes = 0;
@@ -28,6 +31,7 @@ export async function* pacedWatch(
       backlog.push(response);
       bytes += sizeOf(response);
       startRevision = Math.max(startRevision, revision + 1);
+      seen = Math.max(seen, revision);
       isFull = bytes >= BACKLOG_MAX_BYTES;
       if (isFull) watching.cancel();
       wake();
@@ -35,6 +39,7 @@ export async function* pacedWatch(
     const watching: Watching = client.watch(
       { ...request, startRevision },
       {
+        seenRevision: seen,
         events: (events, response) => receive({ ...response, events }, events.at(-1)?.kv?.modRevision ?? 0),
         progress: (revision, response) => receive(response, revision),
         closed(error) {

@@ -4,9 +4,30 @@ import { type TestContext, test } from "node:test";
 import { runInNewContext } from "node:vm";
 import type { Method } from "../../src/base/codec.ts";
 import type { EtcdClient } from "../../src/client/client.ts";
+import { Etcd } from "../../src/client/node.ts";
+import { toMessage } from "../../src/client/request.ts";
 import { compare, op } from "../../src/client/txn.ts";
-import type { TxnRequest, WatchCreateRequest } from "../../src/proto/gen/etcdserverpb.ts";
+import { Permission } from "../../src/proto/gen/authpb.ts";
+import {
+  AuthRoleRevokePermissionRequest,
+  CompactionRequest,
+  DeleteRangeRequest,
+  LeaseGrantRequest,
+  LeaseGrantResponse,
+  LeaseTimeToLiveRequest,
+  LeaseTimeToLiveResponse,
+  Member,
+  MemberAddRequest,
+  PutRequest,
+  RangeRequest,
+  ResponseHeader,
+  type TxnRequest,
+  type WatchCreateRequest,
+} from "../../src/proto/gen/etcdserverpb.ts";
+import { KeyValue } from "../../src/proto/gen/mvccpb.ts";
 import { Auth, KV, Watch } from "../../src/proto/gen/rpc.ts";
+import { LeaderKey } from "../../src/proto/gen/v3electionpb.ts";
+import { LockResponse } from "../../src/proto/gen/v3lockpb.ts";
 import type { MessageCodec } from "../../src/proto/wire.ts";
 import { eventually } from "../support/etcd-server.ts";
 import { clientOf, startMember } from "./member.ts";
@@ -87,19 +108,63 @@ test("a value of another type is rejected before anything is sent", async (conte
   assert.deepEqual([[...(sent?.key ?? [])], sent?.targetUnion?.value], [[7], 12n], "another realm; an ID from JSON");
 });
 
-test("an unknown field is reported once", async (context) => {
-  const { client } = await record(context);
-  const warn = context.mock.method(process, "emitWarning", () => {});
-  const request = { key: "a", prefix: true };
-  await client.kv.range(request);
-  await client.kv.range(request);
-  op.deleteRange(request);
-  const [first, second, ...more] = warn.mock.calls.map((call) => String(call.arguments[0]));
-  assert.match(first ?? "", /Range: unknown field "prefix" is ignored \(known fields: key, rangeEnd, /);
-  assert.match(second ?? "", /^op.deleteRange: unknown field "prefix"/);
-  assert.deepEqual(more, []);
-  op.put(Object.fromEntries(Array.from({ length: 100 }, (_, i) => [`field${i}`, i])));
-  assert.equal(warn.mock.callCount(), 2 + 32, "warnings are limited per message type");
+test("an unknown field is refused at every depth, and nothing is sent", async (context) => {
+  const { client, received } = await record(context);
+  const { kv, lease, cluster, auth, watch } = client;
+  const [guard, put] = [compare("k", { version: 0 }), op.put({ key: "k" })];
+  const nested = (value: object) => ({ success: [{ request: { kind: "requestTxn", value } }] });
+  const stored = KeyValue.create({ key: Uint8Array.of(1) });
+  const cases: readonly (readonly [() => unknown, RegExp])[] = [
+    [() => kv.txn({ compares: [guard], success: [put] }), /Txn: unknown field "compares": did you mean compare\?$/],
+    [() => kv.txn({ if: [guard], success: [put] }), /unknown field "if": the fields are compare, success, failure$/],
+    [() => kv.txn(nested(nested({ compares: [guard] }))), /requestTxn: success: requestTxn: unknown field "compares"/],
+    [() => kv.txn({ compare: [{ key: "k", modRevision: 7 }] }), /compare: unknown field "modRevision"/],
+    [() => kv.txn({ success: [{ requestPut: { key: "k" } }] }), /success: unknown field "requestPut"/],
+    [() => kv.txn({ success: [{ request: { ...put.request, lease: 1n } }] }), /request: unknown field "lease"/],
+    [() => op.deleteRange({ key: "k", prefix: true }), /^op.deleteRange: unknown field "prefix"/],
+    [() => kv.deleteRange({ key: "k", modRevision: 7 }), /unknown field "modRevision"/],
+    [() => kv.put({ key: "k", value: "v", version: 1 }), /unknown field "version"/],
+    [() => kv.put({ ...stored, ttl: 5 }), /unknown field "ttl"/],
+    [() => kv.rangeStream({ key: "k", range_end: "l" }, () => {}), /did you mean rangeEnd/],
+    [() => watch.watch({ key: "k", fromRevision: 2 }, { events() {}, closed() {} }), /unknown field "fromRevision"/],
+    [() => lease.grant({ TTL: 5 }), /unknown field "TTL"/],
+    [() => cluster.memberAdd({ peerUrls: [], learner: true }), /unknown field "learner"/],
+    [() => auth.grantPermission({ name: "r", perm: { key: "k", type: 1 } }), /perm: unknown field "type"/],
+    [() => kv.put({ key: "k" }, { lease: 1n }), /Put: lease belongs in the request, not in the options/],
+  ];
+  for (const [call, message] of cases) await assert.rejects(async () => call(), { name: "TypeError", message });
+  assert.deepEqual(received, []);
+});
+
+test("an unknown option of the client or of a watch is refused", async (context) => {
+  const endpoints = ["127.0.0.1:1"];
+  assert.throws(() => new Etcd({ endpoints, ssl: {} }), { name: "TypeError", message: /unknown field "ssl"/ });
+  const etcd = new Etcd({ endpoints });
+  context.after(() => etcd.close());
+  assert.throws(() => etcd.watch({ key: "k", startRevision: 2 }), /watch: unknown field "startRevision"/);
+});
+
+test("the fields of a response may be passed on, and an undefined field counts as absent", () => {
+  const stored = KeyValue.create({ key: Uint8Array.of(1), modRevision: 7, lease: 3n });
+  const { lease, ...unleased } = stored;
+  const keyBytes = stored.key;
+  const cases = [
+    [PutRequest, stored],
+    [PutRequest, unleased],
+    [PutRequest, { ...stored, keyBytes }],
+    [PutRequest, { type: "put", key: "k", keyBytes, value: "v", previous: null, revision: 2 }],
+    [PutRequest, { key: "k", prefix: undefined }],
+    [DeleteRangeRequest, stored],
+    [RangeRequest, { ...LockResponse.create(), ...ResponseHeader.create() }],
+    [RangeRequest, LeaderKey.create()],
+    [CompactionRequest, ResponseHeader.create()],
+    [LeaseTimeToLiveRequest, LeaseGrantResponse.create()],
+    [LeaseGrantRequest, LeaseTimeToLiveResponse.create()],
+    [MemberAddRequest, Member.create()],
+    [AuthRoleRevokePermissionRequest, Permission.create()],
+  ] as const;
+  for (const [codec, input] of cases) toMessage(codec, { ...input }, "request");
+  assert.deepEqual(op.put({ ...stored }), op.put({ key: stored.key, lease }));
 });
 
 test("a compare with two targets is rejected: the second would not be checked", () => {

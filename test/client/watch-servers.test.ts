@@ -37,6 +37,10 @@ class Store extends LogicalTime {
   ids: "accepted" | "refused" | "ignored" = "accepted";
   /** Returns the reason to refuse a watch with, or "". */
   refusal = (_: Stream): string => "";
+  /** The revision with which watches are confirmed, if it is not the store's. */
+  confirmed = (_: WatchCreateRequest): number | null => null;
+  reads = 0;
+  readError: GrpcError | null = null;
   #nextId = 0n;
 
   constructor() {
@@ -48,6 +52,8 @@ class Store extends LogicalTime {
       return PutResponse.create({ header: this.#header });
     });
     this.server.unary(KV.Range, ({ key }) => {
+      this.reads++;
+      if (this.readError !== null) throw this.readError;
       const kvs = this.log.filter((kv) => text(kv.key) === text(key)).slice(-1);
       return RangeResponse.create({ header: this.#header, kvs });
     });
@@ -90,7 +96,8 @@ class Store extends LogicalTime {
       if (stream.finished) return;
       this.starts.push(request.startRevision);
       this.watches.add(watch);
-      stream.send(WatchResponse.create({ header: this.#header, watchId: watch.id, created: true }));
+      const header = { ...this.#header, revision: this.confirmed(request) ?? this.#header.revision };
+      stream.send(WatchResponse.create({ header, watchId: watch.id, created: true }));
       if (request.startRevision > 0) this.#send(watch, this.log.slice(Math.max(0, request.startRevision - 2)));
     });
   }
@@ -205,6 +212,75 @@ test("a mirror of a quiet key notices a restore to below its last progress notif
   store.log = [store.log[0]!, KeyValue.create({ ...store.log[0]!, value: Buffer.from("new"), modRevision: 3 })];
   store.network.reset();
   await store.until(() => mirror.get("k") === "new", "the mirror has the value that was put after the restore");
+});
+
+/** Starts raw watches at revision 4, and returns the errors with which they have ended. */
+async function watchAfterWrites(store: Store, requests: readonly object[]) {
+  const etcd = store.connect();
+  for (const value of ["1", "2", "3"]) await store.run(etcd.put("k", value));
+  const errors: (WatchError | null)[] = [];
+  let confirmations = 0;
+  const handler = { created: () => confirmations++, events() {}, closed: (error) => errors.push(error) };
+  for (const request of requests) etcd.client.watch.watch({ key: "k", ...request }, handler);
+  const confirmed = () => store.until(() => confirmations === requests.length, "the watches");
+  await confirmed();
+  const reconnect = async (): Promise<void> => {
+    confirmations = 0;
+    store.network.reset();
+    await confirmed();
+  };
+  const pause = (ms: number) => store.run(new Promise<void>((resolve) => store.clock.after(ms, resolve)));
+  return { etcd, errors, reconnect, pause };
+}
+
+test("a member that only lags ends no watch, and its watches share their reads", async () => {
+  const store = new Store();
+  const { errors, reconnect, pause } = await watchAfterWrites(store, [...Array(50).fill({}), { startRevision: 99 }]);
+  await reconnect();
+  assert.equal(store.reads, 0);
+  store.confirmed = () => 2;
+  await reconnect();
+  await pause(3000);
+  assert.deepEqual(errors, []);
+  assert.ok(store.reads >= 1 && store.reads <= 2, `${store.reads} reads`);
+});
+
+test("a failed read proves no restore, and is repeated until one succeeds", async () => {
+  const store = new Store();
+  const { errors, reconnect, pause } = await watchAfterWrites(store, [{}, { key: "quiet" }]);
+  store.log = [];
+  store.readError = new GrpcError(StatusCode.UNKNOWN, "etcdserver: too many requests");
+  await reconnect();
+  await pause(3000);
+  assert.deepEqual(errors, []);
+  store.readError = null;
+  await store.until(() => errors.length === 2, "the end of both watches");
+  assert.ok(errors.every((error) => error?.restored));
+});
+
+test("a proxy that confirms a watch with its start revision is not taken for a restore", async () => {
+  const store = new Store();
+  store.ids = "ignored";
+  store.confirmed = ({ startRevision }) => startRevision;
+  const { errors, reconnect, pause } = await watchAfterWrites(store, [{ startRevision: 99 }]);
+  store.confirmed = () => null;
+  await reconnect();
+  await pause(3000);
+  assert.deepEqual(errors, []);
+});
+
+test("a watch that was suspended during a restore notices it", async () => {
+  const store = new Store();
+  const etcd = store.connect();
+  const watcher = etcd.watch({ key: "k" });
+  await store.run(watcher.ready);
+  for (let i = 0; i < 5; i++) await store.run(etcd.put("k", "v".repeat(2 ** 20)));
+  await store.until(() => store.watches.size === 0, "the suspension");
+  store.log = [];
+  const drain = async (): Promise<void> => {
+    for await (const _ of watcher);
+  };
+  await assert.rejects(store.run(drain()), { name: "WatchError", restored: true });
 });
 
 test("closing a session repeats a revocation that a rate limit refused", async () => {

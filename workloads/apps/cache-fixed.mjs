@@ -32,8 +32,8 @@ for (let next = null; ; ) {
     }
   } catch (error) {
     log("error", { message: error.message });
-    // The changes before the compacted revision are gone, so the cache must be loaded again.
-    if (error.compactRevision > 0) next = null;
+    // A compaction has dropped changes that the cache lacks, and a restore some that it has, so it must be loaded again.
+    if (error.compactRevision > 0 || error.restored) next = null;
     await sleep(200);
   }
 }

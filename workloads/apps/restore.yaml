@@ -1,7 +1,7 @@
-# The corrected cache and worker survive a restore only with a revision bump. With --set faults.0.restore.bump=false,
-# the cache waits for a revision that is far ahead, and a fencing token falls.
+# The corrected cache and worker survive a restore with a revision bump. With --set faults.0.restore.bump=false, the
+# cache still notices the restore and loads its keys again, but the worker's fencing token falls.
 name: apps-restore
-description: Restores a backup under the corrected cache and worker, which need a revision bump. Needs --trust.
+description: Restores a backup under the corrected cache and worker, with a revision bump. Needs --trust.
 members: 1
 apps:
   - name: cache

@@ -32,7 +32,7 @@ export class LeaderObserver<Value = string> extends Feed<Leader<Value> | null> {
   readonly #scope: Scope<Value>;
   readonly #replica: Replica;
   readonly #candidates = new Map<string, Candidate<Value>>();
-  /** The modRevision of the last leader reported: 0 for none, and null before the first report. */
+  /** The modRevision of the last leader reported: 0 for none, and null if the next one must be reported. */
   #reported: number | null = null;
 
   /** @internal */
@@ -40,7 +40,8 @@ export class LeaderObserver<Value = string> extends Feed<Leader<Value> | null> {
     super(scope.root);
     this.#scope = scope;
     this.#replica = new Replica(scope.root, range, {
-      reset: (kvs) => {
+      reset: (kvs, _, isRestored) => {
+        if (isRestored && this.#reported !== 0) this.#reported = null;
         this.#candidates.clear();
         for (const kv of kvs) this.#set(kv);
         this.#report();

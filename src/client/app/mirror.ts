@@ -35,7 +35,7 @@ export class Mirror<Value = string> extends Map<string, Value> {
     this.#scope = scope;
     this.#parse = parse;
     this.#replica = new Replica(scope.root, range, {
-      reset: (kvs, revision) => this.#reset(kvs, revision),
+      reset: (kvs, revision, isRestored) => this.#reset(kvs, revision, isRestored),
       apply: (changes, revision) =>
         this.#commit(
           changes.map(({ kv, isDeleted }) => this.#write(this.#keyOf(kv), isDeleted ? null : kv)),
@@ -102,13 +102,11 @@ export class Mirror<Value = string> extends Map<string, Value> {
     return asText(this.#scope.local(key));
   }
 
-  #reset(kvs: readonly KeyValue[], revision: number): void {
+  #reset(kvs: readonly KeyValue[], revision: number, isRestored: boolean): void {
     const listed = new Map(kvs.map((kv) => [this.#keyOf(kv), kv]));
-    // After a restore from a backup, equal revisions no longer mean equal values.
-    const isRewound = revision < this.#revision;
     const changes = [...this.keys()].filter((key) => !listed.has(key)).map((key) => this.#write(key, null));
     for (const [key, kv] of listed) {
-      if (isRewound || this.#versions.get(key) !== kv.modRevision) changes.push(this.#write(key, kv));
+      if (isRestored || this.#versions.get(key) !== kv.modRevision) changes.push(this.#write(key, kv));
     }
     this.#commit(changes, revision);
   }

@@ -11,8 +11,8 @@ import { isCompacted, type KeyRange, type Root, readFailure } from "./scope.ts";
 
 /** @internal */
 export interface ReplicaHandler {
-  /** Replaces the whole copy. */
-  reset(kvs: readonly KeyValue[], revision: number): void;
+  /** Replaces the whole copy. If `isRestored`, a key may have another value at the same revision. */
+  reset(kvs: readonly KeyValue[], revision: number, isRestored: boolean): void;
   /** Applies the changes of one revision. */
   apply(changes: readonly { readonly kv: KeyValue; readonly isDeleted: boolean }[], revision: number): void;
   /** The last call: the replica was closed (`error` is null), or has failed for good. */
@@ -31,6 +31,8 @@ export class Replica {
   #watching: Watching | null = null;
   #unlisten: (() => void) | null = null;
   #revision = 0;
+  /** Whether a restore from a backup has been noticed since the last listing. */
+  #isRestored = false;
 
   constructor(root: Root, range: KeyRange, handler: ReplicaHandler) {
     this.#root = root;
@@ -70,8 +72,10 @@ export class Replica {
     const options = { signal: this.#stopped.signal, timeoutMs };
     const { items, revision } = await readAll(this.#root.client.kv, this.#range, options, (kv) => kv);
     this.#cancellation.throwIfCancelled();
+    const isRestored = this.#isRestored || revision < this.#revision;
+    this.#isRestored = false;
     this.#revision = revision;
-    this.#handler.reset(items, revision);
+    this.#handler.reset(items, revision, isRestored);
   }
 
   /** Ends only by rejecting. */
@@ -98,8 +102,9 @@ export class Replica {
     return new Promise((relist, reject) => {
       const request = { ...this.#range, startRevision: this.#revision + 1, progressNotify: true };
       const watching = this.#root.client.watch.watchOverlapping(request, {
-        created: async (revision) => {
-          if (revision >= this.#revision || !(await this.#mayBeRewound())) return;
+        seenRevision: this.#revision,
+        // The store may pass the copy's revision before a read succeeds, and a listing is right in either case.
+        mayBeRestored: () => {
           relist();
           watching.cancel();
         },
@@ -109,26 +114,14 @@ export class Replica {
           this.#revision = Math.max(this.#revision, revision);
         },
         closed: (error) => {
+          if (error?.restored) this.#isRestored = true;
           // A listing is read in pages, so it also gets past a revision that is too large to be watched.
-          if (error !== null && (error.compactRevision !== 0 || isOverflow(error.cause))) relist();
+          if (error !== null && (error.restored || error.compactRevision !== 0 || isOverflow(error.cause))) relist();
           else reject(error ?? clientClosed());
         },
       });
       this.#watching = watching;
     });
-  }
-
-  /**
-   * A member that is behind the copy usually just lags. If a linearizable read is behind too, the store was restored
-   * from a backup, and the watch would wait silently for revisions that now hold other changes.
-   */
-  async #mayBeRewound(): Promise<boolean> {
-    const known = this.#revision;
-    const reading = this.#root.client.kv.range({ key: this.#range.key }, { signal: this.#stopped.signal });
-    return reading.then(
-      ({ header }) => (header?.revision ?? 0) < known,
-      () => true,
-    );
   }
 
   #apply(events: readonly Event[]): void {

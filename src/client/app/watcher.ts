@@ -1,6 +1,6 @@
 /** `etcd.watch`: the changes of a key or prefix as an async iterator, in bounded memory. */
 import { type Event, EventType } from "../../proto/gen/mvccpb.ts";
-import type { Bytes } from "../request.ts";
+import { type Bytes, requireKnown } from "../request.ts";
 import type { Watching } from "../watch.ts";
 import type { WatchEvent } from "./entries.ts";
 import { Feed } from "./feed.ts";
@@ -18,6 +18,8 @@ export type WatchOptions = (
   readonly signal?: AbortSignal | undefined;
 };
 
+/** A watch would start at the wrong revision if it ignored another option, such as the raw client's `startRevision`. */
+const OPTIONS: ReadonlySet<string> = new Set(["key", "prefix", "fromRevision", "previous", "signal"]);
 /** Above this many bytes of unread events, the watch is suspended. One more response may already have arrived. */
 const UNREAD_BYTES_MAX = 4 * 1024 * 1024;
 /** The approximate size of an event's objects, without key and value. */
@@ -25,7 +27,7 @@ const EVENT_BYTES = 300;
 
 /**
  * Yields every change once and in order, across reconnects. The loop throws WatchError if the server refuses the watch,
- * or has compacted revisions that were not delivered yet.
+ * has compacted revisions that were not delivered yet, or was restored to an earlier revision.
  *
  * A slow loop does not fill memory or hold up the other watches on the stream: its watch is cancelled, and created
  * again at the next revision when the loop has caught up.
@@ -42,6 +44,8 @@ export class Watcher<Value = string> extends Feed<WatchEvent<Value>> {
   #settle: (error: unknown) => void = () => {};
   #watching: Watching | null = null;
   #nextRevision: number;
+  /** The revision of the last event, which a watch that was suspended must still know. */
+  #seenRevision = 0;
   #unreadBytes = 0;
 
   /** @internal */
@@ -49,6 +53,7 @@ export class Watcher<Value = string> extends Feed<WatchEvent<Value>> {
     super(scope.root);
     const { key, prefix, fromRevision = 0, previous = false, signal } = options ?? {};
     if ((key === undefined) === (prefix === undefined)) throw new TypeError("watch: give either a key or a prefix");
+    requireKnown(OPTIONS, options, "watch");
     if (!Number.isSafeInteger(fromRevision) || fromRevision < 0)
       throw new TypeError("watch: fromRevision must be a revision");
     this.#scope = scope;
@@ -81,6 +86,7 @@ export class Watcher<Value = string> extends Feed<WatchEvent<Value>> {
     // Progress notifications keep the resume revision of a quiet watch ahead of compactions.
     const request = { ...this.#range, startRevision: this.#nextRevision, prevKv: this.#previous, progressNotify: true };
     const watching = this.#scope.root.client.watch.watch(request, {
+      seenRevision: this.#seenRevision,
       created: () => this.#settle(null),
       events: (events) => this.#receive(events),
       closed: (error) => {
@@ -109,6 +115,7 @@ export class Watcher<Value = string> extends Feed<WatchEvent<Value>> {
       if (type === EventType.DELETE) this.push({ type: "delete", key, keyBytes, value: null, previous, revision });
       else this.push({ type: "put", key, keyBytes, value: scope.decode(kv.value), previous, revision });
       this.#nextRevision = revision + 1;
+      this.#seenRevision = revision;
       if (this.unread > 0)
         this.#unreadBytes += EVENT_BYTES + 2 * kv.key.length + kv.value.length + (prevKv?.value.length ?? 0);
     }
