@@ -2,8 +2,8 @@
 import { Command } from "commander";
 import { bytesAfter } from "../base/bytes.ts";
 import { groupBy } from "../base/group-by.ts";
+import type { Prng } from "../base/prng.ts";
 import type { EtcdClient } from "../client/client.ts";
-import { parseEndpoint } from "../client/endpoints.ts";
 import { op } from "../client/txn.ts";
 import { WatchError } from "../client/watch.ts";
 import type { Timer } from "../env/clock.ts";
@@ -15,6 +15,7 @@ import { badArguments, CommandError, ExitCode, errorText } from "./errors.ts";
 import { keyRange } from "./get.ts";
 import { credentials } from "./login.ts";
 import { pacedWatch } from "./paced-watch.ts";
+import { isSameCluster } from "./same-cluster.ts";
 import { bytesOf, parseCount } from "./text.ts";
 import { DEFAULT_TLS, tlsFlags } from "./tls.ts";
 
@@ -64,8 +65,6 @@ export async function makeMirror(context: Context, args: readonly string[], opti
   const revision = parseCount(options.rev, "rev");
   const maxTxnOps = parseCount(options.maxTxnOps, "max-txn-ops");
   if (maxTxnOps === 0) throw badArguments('invalid argument "0" for "--max-txn-ops" flag: must be greater than 0');
-  if (destPrefix.startsWith(prefix) && context.flags.endpoints.some((each) => isSameAddress(each, endpoint)))
-    throw badArguments("the destination is the source, and the mirror would copy its own writes without end");
   const destination = context.client([endpoint], await destinationAccess(context, options));
   const mirror = new Mirror(context.lastingClient(), destination, { prefix, destPrefix, maxTxnOps });
   const { world } = context;
@@ -77,25 +76,17 @@ export async function makeMirror(context: Context, args: readonly string[], opti
   let timer = report();
   void world.whenInterrupted().then(() => mirror.stop());
   try {
-    await mirror.run(revision);
+    await mirror.run(revision, world.prng);
   } catch (error) {
     if (!(error instanceof GrpcError || error instanceof WatchError)) throw error;
-    const isCompacted = error instanceof WatchError && error.compactRevision !== 0;
-    if (!isCompacted) world.error(mirror.position());
+    const isHistoryGone = error instanceof WatchError && (error.compactRevision !== 0 || error.restored);
+    if (!isHistoryGone) world.error(mirror.position());
     throw new CommandError(ExitCode.ERROR, errorText(error));
   } finally {
     timer.cancel();
   }
   world.error(mirror.position());
   if (mirror.nextRevision === null) throw new CommandError(ExitCode.INTERRUPTED, "interrupted");
-}
-
-function isSameAddress(a: string, b: string): boolean {
-  const [first, second] = [a, b].map((text) => {
-    const { host, port, path } = parseEndpoint(text).address;
-    return path ?? `${host === "localhost" ? "127.0.0.1" : host}:${port}`;
-  });
-  return first === second;
 }
 
 /** The destination never gets the source's certificate or credentials. */
@@ -126,6 +117,8 @@ class Mirror {
   readonly #prefixLength: number;
   readonly #destPrefix: Uint8Array;
   readonly #maxTxnOps: number;
+  /** Whether the destination's keys are among those that are mirrored, if both are in one cluster. */
+  readonly #writesIntoRange: boolean;
   #isStopped = false;
 
   constructor(source: EtcdClient, destination: EtcdClient, { prefix, destPrefix, maxTxnOps }: Mapping) {
@@ -135,15 +128,20 @@ class Mirror {
     this.#prefixLength = bytesOf(prefix).length;
     this.#destPrefix = bytesOf(destPrefix);
     this.#maxTxnOps = maxTxnOps;
+    this.#writesIntoRange = destPrefix.startsWith(prefix);
   }
 
   /** Mirrors the changes from `revision` on; from 0 or 1, it first copies the current keys. Resolves after `stop`. */
-  async run(revision: number): Promise<void> {
+  async run(revision: number, prng: Prng): Promise<void> {
     if (revision > 1) this.nextRevision = revision;
-    else await this.#copy();
+    if (this.#writesIntoRange && (await isSameCluster(this.#source, this.#destination, this.#range.key, prng)))
+      throw badArguments("the destination is the source, and the mirror would copy its own writes without end");
+    if (this.nextRevision === null) await this.#copy();
     if (this.nextRevision === null || this.#isStopped) return;
     const request = WatchCreateRequest.create({ ...this.#range, startRevision: this.nextRevision });
-    for await (const { events } of pacedWatch(this.#source.watch, request)) {
+    // `--rev` may lie in the future, but the source has had the revision of the initial copy.
+    const seenRevision = revision > 1 ? 0 : this.nextRevision - 1;
+    for await (const { events } of pacedWatch(this.#source.watch, request, seenRevision)) {
       for (const [modRevision, changes] of byRevision(events)) {
         if (this.#isStopped) return;
         await this.#apply(changes);

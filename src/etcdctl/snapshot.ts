@@ -54,6 +54,8 @@ async function saveTo(context: Context, path: string): Promise<string> {
 
 /** A rename would put a file in the place of a pipe or a device, instead of writing to it. */
 function requireReplaceable(path: string): void {
+  // A script that passes "-" reads the standard output, and would take the success message for the backup.
+  if (path === "-") throw new Error("a snapshot cannot be saved to standard output: name a file");
   const target = statSync(path, { bigint: true, throwIfNoEntry: false });
   if (target === undefined) return;
   // The link /dev/stdout leads to a regular file if the output is redirected to one.

@@ -117,6 +117,35 @@ test("make-mirror refuses to copy its own writes, and keeps the source's credent
   );
 });
 
+test("make-mirror recognizes its source under another address, and not another cluster with the same ID", async (t) => {
+  const [first, second, third] = (await freePorts(t, 3)) as [number, number, number];
+  const flags = [`--listen-client-urls=http://127.0.0.1:${first},http://127.0.0.1:${second}`];
+  const servers = [new ServerProcess(t, { clientPort: first, flags }), new ServerProcess(t, { clientPort: third })];
+  for (const server of servers) server.start();
+  for (const server of servers) await server.ready();
+  const [from, to] = servers.map(({ endpoint }) => clientOf([endpoint])) as [EtcdClient, EtcdClient];
+  t.after(() => [from, to].map((each) => each.close()));
+  const { header } = await from.kv.put({ key: "m/1", value: "v" });
+  const line = `--endpoints 127.0.0.1:${first} make-mirror --prefix m/`;
+  for (const mapping of ["", "--dest-prefix m/copy/", "--rev 2"]) {
+    const { stdout, stderr } = bash(`unset ETCDCTL_ENDPOINTS; ctl ${line} ${mapping} 127.0.0.1:${second}; echo $?`);
+    assert.match(stderr, /^Error: the destination is the source/);
+    assert.equal(stdout, "128\n");
+  }
+  assert.deepEqual((await from.kv.range({ key: "m/1" })).header, header, "nothing was written");
+  assert.equal((await to.kv.range({ key: "m/1" })).header?.clusterId, header?.clusterId);
+  for (const [args, at, key] of [
+    [`127.0.0.1:${third}`, to, "m/1"],
+    [`--dest-prefix copy/ 127.0.0.1:${second}`, from, "copy/1"],
+  ] as const) {
+    const mirror = begin(`${line} ${args}`);
+    await eventually(async () => (await at.kv.range({ key })).count === 1, `the copy of ${args}`);
+    mirror.interrupt();
+    await mirror.result;
+    assert.deepEqual((await at.lease.list()).leases, []);
+  }
+});
+
 test("a check deletes its keys when it is interrupted, and gives no verdict", async () => {
   for (const name of ["perf", "datascale"]) {
     const check = begin(`check ${name} --prefix c/ --command-timeout 60s`);

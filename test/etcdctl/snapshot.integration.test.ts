@@ -1,6 +1,6 @@
 /** `snapshot save` and `snapshot status`: golden output, atomic saving, and invalid files. */
 import assert from "node:assert/strict";
-import { execFileSync, spawn } from "node:child_process";
+import { execFile, execFileSync, spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import {
@@ -18,6 +18,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, beforeEach, test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 import { GrpcError, StatusCode } from "../../src/grpc/status.ts";
 import { SnapshotResponse } from "../../src/proto/gen/etcdserverpb.ts";
 import { Maintenance } from "../../src/proto/gen/rpc.ts";
@@ -169,6 +170,20 @@ test("save replaces neither a pipe, nor a link to one or to its own output", asy
   assert.deepEqual(await once(child, "exit"), [5, null]);
   assert.ok(lstatSync(path).isSymbolicLink());
   assert.equal((await save()).exit, 0, "a link to any other file is replaced");
+});
+
+test("save refuses its standard output under every name, and prints nothing there", async (context) => {
+  clean(context);
+  for (const name of ["-", "/dev/fd/1"]) {
+    const args = [MAIN, "--endpoints", member.endpoint, "snapshot", "save", name];
+    const saving = promisify(execFile)(process.execPath, args, { cwd: folder });
+    await assert.rejects(saving, {
+      code: 5,
+      stdout: "",
+      stderr: /^Error: .*(standard output|not a regular file).*\n$/,
+    });
+  }
+  assert.deepEqual(readdirSync(folder), []);
 });
 
 test("save reports invalid arguments and file errors", async (context) => {
