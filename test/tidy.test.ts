@@ -174,7 +174,13 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/etcd/auth",
   ],
   // Reads and writes backup files on a real disk.
-  "src/etcd/backup/file.ts": ["src/etcd/backend/lmdb.ts", "src/etcd/bolt", "src/etcd/backup", "src/etcd/backup/sum.ts"],
+  "src/etcd/backup/file.ts": [
+    "src/env/node",
+    "src/etcd/backend/lmdb.ts",
+    "src/etcd/bolt",
+    "src/etcd/backup",
+    "src/etcd/backup/sum.ts",
+  ],
   "src/etcd/backup/sum.ts": [],
   "src/etcd/mvcc": ["src/base", "src/proto", ...ETCD_MODEL, "src/etcd/backend"],
   "src/etcd/auth": ["src/base", "src/env", "src/proto", ...ETCD_MODEL, "src/etcd/backend", "src/etcd/mvcc"],
