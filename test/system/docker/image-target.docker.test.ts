@@ -32,7 +32,7 @@ async function scriptImage(t: TestContext, { dockerode }: Engine, tag: string, s
   const reference = `${REPOSITORY}:${tag}`;
   const from = base ?? (await ensureBase({ ...context, dockerode })).reference;
   const steps = [`FROM ${from}`, `LABEL tag=${tag}`, script === null ? "" : "COPY etcd /usr/local/bin/etcd"];
-  const files = packTar([
+  const files = await packTar([
     { name: "Dockerfile", bytes: Buffer.from(steps.join("\n")), executable: false },
     { name: "etcd", bytes: Buffer.from(`#!/bin/sh\n${script}\n`), executable: true },
   ]);

@@ -1,14 +1,15 @@
 /** The server image's lock file, build context and Dockerfile. Needs no engine. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { builtinModules } from "node:module";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { buffer } from "node:stream/consumers";
 import { after, test } from "node:test";
 import { PROGRAMS } from "../../../src/bundle/run.ts";
 import { contextFiles } from "../../../src/harness/runtimes/docker/images/images.ts";
-import { packTar } from "../../../src/harness/runtimes/docker/images/tar.ts";
+import { packTar, streamTar } from "../../../src/harness/runtimes/docker/images/tar.ts";
 import fc from "../../support/fast-check.ts";
 import { wantedLock } from "./server-lock.ts";
 
@@ -34,6 +35,7 @@ test("the locked versions of the server's image are those of package-lock.json",
 test("the image holds every file and package that its programs import", () => {
   const names = new Set(contextFiles(DOCKERFILE, ".", BUILT).map((file) => file.name));
   const packages = JSON.parse(readFileSync("docker/server/package.json", "utf8")).dependencies as object;
+  const packageOf = (name: string): string => name.split("/", name.startsWith("@") ? 2 : 1).join("/");
   const seen = new Set<string>();
   const missing: string[] = [];
   const visit = (file: string): void => {
@@ -44,7 +46,11 @@ test("the image holds every file and package that its programs import", () => {
     for (const match of text.matchAll(IMPORT)) {
       const imported = (match[1] ?? match[2]) as string;
       if (imported.startsWith(".")) visit(join(dirname(file), imported));
-      else if (!imported.startsWith("node:") && !builtinModules.includes(imported) && !(imported in packages))
+      else if (
+        !imported.startsWith("node:") &&
+        !builtinModules.includes(imported) &&
+        !(packageOf(imported) in packages)
+      )
         missing.push(`${imported}, which ${file} imports`);
     }
   };
@@ -65,15 +71,24 @@ test("the Dockerfile needs nothing that the classic builder and a base of busybo
   assert.equal(DOCKERFILE.match(/^HEALTHCHECK /gm)?.length, 2);
 });
 
-test("an archive unpacks to what was packed", { skip: existsSync("/bin/tar") ? false : "no tar here" }, () => {
+test("a streamed file is packed whole, and an error in reading it fails the stream", async () => {
+  const path = join(folder, "backup");
+  const bytes = Buffer.alloc(300_001, "faultline");
+  writeFileSync(path, bytes);
+  const packed = await packTar([{ name: "b", bytes, executable: false }]);
+  assert.deepEqual(await buffer(await streamTar("b", path)), packed);
+  await assert.rejects(buffer(await streamTar("b", folder)), { code: "EISDIR" });
+});
+
+test("an archive unpacks to what was packed", { skip: existsSync("/bin/tar") ? false : "no tar here" }, async () => {
   const name = fc
-    .array(fc.stringMatching(/^[a-z0-9_-]{1,12}$/), { minLength: 1, maxLength: 4 })
+    .array(fc.stringMatching(/^[a-z0-9_-]{1,60}$/, { size: "max" }), { minLength: 1, maxLength: 4 })
     .map((parts) => `f/${parts.join("/")}.x`);
   const file = fc.record({ name, bytes: fc.uint8Array({ maxLength: 1600 }), executable: fc.boolean() });
-  fc.assert(
-    fc.property(fc.uniqueArray(file, { maxLength: 8, selector: (each) => each.name }), (files) => {
-      const packed = packTar(files);
-      assert.deepEqual(packTar([...files].reverse()), packed, "the order does not matter");
+  await fc.assert(
+    fc.asyncProperty(fc.uniqueArray(file, { maxLength: 8, selector: (each) => each.name }), async (files) => {
+      const packed = await packTar(files);
+      assert.deepEqual(await packTar([...files].reverse()), packed, "the order does not matter");
       rmSync(join(folder, "f"), { recursive: true, force: true });
       const unpacked = spawnSync("/bin/tar", ["-xf", "-"], { cwd: folder, input: packed, encoding: "utf8" });
       assert.deepEqual([unpacked.status, unpacked.stderr], [0, ""]);

@@ -4,7 +4,7 @@ import type { KeyFiles } from "../../host/key-folder.ts";
 import type { ProcessExit } from "../../host/managed-process.ts";
 import { isInContainer } from "../../host/pid.ts";
 import { type EngineContainer, isAlreadyDone, withTimeout } from "./engine/engine.ts";
-import { packTar } from "./images/tar.ts";
+import { packTar, type TarFile } from "./images/tar.ts";
 import { type ContainerOutput, flushed } from "./output.ts";
 import { adoptContainer } from "./processes.ts";
 
@@ -42,7 +42,7 @@ export abstract class MemberContainer implements ProcessHandle {
   readonly #log: ContainerOutput;
   #containerId = "";
   #paused = false;
-  #keys: Buffer | null = null;
+  #keys: readonly TarFile[] | null = null;
 
   /** `container` is a handle by name, which works before the container exists and after it is replaced. */
   constructor(container: EngineContainer, log: ContainerOutput) {
@@ -62,19 +62,17 @@ export abstract class MemberContainer implements ProcessHandle {
 
   /** Implements `Slot.copyKeys`. The engine may be on another machine, so the keys are sent rather than mounted. */
   copyKeys(files: KeyFiles): string {
-    this.#keys = packTar(
-      [...files].map(([name, content]) => ({
-        name: `${KEY_FOLDER}/${name}`,
-        bytes: Buffer.from(content),
-        executable: false,
-      })),
-    );
+    this.#keys = [...files].map(([name, content]) => ({
+      name: `${KEY_FOLDER}/${name}`,
+      bytes: Buffer.from(content),
+      executable: false,
+    }));
     return `/${KEY_FOLDER}`;
   }
 
   /** Call for each new container, before it starts. The keys are outside its volume, which `--keep` saves. */
   protected async sendKeys(container: EngineContainer = this.#container): Promise<void> {
-    if (this.#keys !== null) await container.putArchive(this.#keys, { path: "/", ...withTimeout() });
+    if (this.#keys !== null) await container.putArchive(await packTar(this.#keys), { path: "/", ...withTimeout() });
   }
 
   async start(command: Command): Promise<void> {

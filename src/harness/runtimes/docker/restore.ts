@@ -1,7 +1,6 @@
 /** Restores a backup into a member's volume, in a container of its own. */
 
 import { appendFileSync } from "node:fs";
-import { Readable } from "node:stream";
 import type { RestoreJob } from "../../cluster/host.ts";
 import type { ProcessExit } from "../../host/managed-process.ts";
 import { type ContainerSpec, commonHostConfig } from "./container.ts";
@@ -40,7 +39,7 @@ export async function restoreInContainer(
   });
   try {
     // The engine may be on another machine, so the backup is sent rather than mounted.
-    await container.putArchive(Readable.from(streamTar(BACKUP_NAME, backup)), { path: "/", abortSignal: signal });
+    await container.putArchive(await streamTar(BACKUP_NAME, backup), { path: "/", abortSignal: signal });
     const output = new AttachedOutput(logFile, container, (lines) => appendFileSync(logFile, lines));
     await output.attach();
     await container.start(withTimeout());

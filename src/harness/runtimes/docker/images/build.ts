@@ -97,7 +97,7 @@ export function isContentTag(reference: string): boolean {
 export async function buildImage(recipe: Recipe, options: ImageOptions): Promise<string> {
   const { kind, version, files, dockerfile, target, base } = recipe;
   const { dockerode, log, signal } = options;
-  const context = packTar(files);
+  const context = await packTar(files);
   const hash = createHash("sha256")
     .update(context)
     .update(JSON.stringify([kind, version, dockerfile, target, base.id]));
