@@ -7,7 +7,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { posix } from "node:path";
 import { ApiError, badRequestBody } from "./errors.ts";
 import type { EventLog } from "./events.ts";
-import { decodeFirst, decodeObject, encode } from "./json.ts";
+import { decode, decodeObject, encode } from "./json.ts";
 import type { Metrics } from "./metrics.ts";
 import type { PopulateResult, Proxies } from "./proxies.ts";
 import type { ProxyJson } from "./proxy.ts";
@@ -172,7 +172,7 @@ async function populate({ proxies }: ServerState, { body }: Request): Promise<Re
 
 async function populateOrError(proxies: Proxies, body: string): Promise<PopulateResult> {
   try {
-    return await proxies.populate(decodeFirst(body));
+    return await proxies.populate(decode(body));
   } catch (error) {
     if (error instanceof ApiError) return { proxies: [], error };
     throw error;

@@ -2,12 +2,13 @@
 
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
+import { readText } from "../base/text.ts";
 import { nodeClock } from "../env/node/clock.ts";
 import { exitAfterOutput, exitNow } from "../env/node/exit.ts";
 import { formatAddress } from "./address.ts";
 import { createApi, VERSION } from "./api.ts";
 import { EventLog } from "./events.ts";
-import { decodeFirst } from "./json.ts";
+import { decode } from "./json.ts";
 import { Log } from "./log.ts";
 import { Metrics } from "./metrics.ts";
 import { Proxies } from "./proxies.ts";
@@ -79,7 +80,7 @@ function readFlags(argv: readonly string[]): Flags {
 /** As in Shopify's server, an unreadable or invalid file is logged, and the server starts anyway. */
 async function populateFrom(file: string, proxies: Proxies, log: Log): Promise<void> {
   try {
-    const result = await proxies.populate(decodeFirst(readFileSync(file, "utf8")));
+    const result = await proxies.populate(decode(readText(readFileSync(file))));
     if (result.error !== null) throw result.error;
     log.line("info", "Populated proxies from file", { config: file, proxies: result.proxies.length });
   } catch (error) {

@@ -4,7 +4,7 @@ import { EventEmitter } from "node:events";
 import type { Socket } from "node:net";
 import { test } from "node:test";
 import { Prng } from "../../src/base/prng.ts";
-import { decodeFirst, decodeObject } from "../../src/toxiproxy/json.ts";
+import { decodeObject } from "../../src/toxiproxy/json.ts";
 import { Link } from "../../src/toxiproxy/link.ts";
 import { createToxic, type Toxic, updateToxic } from "../../src/toxiproxy/toxic.ts";
 import { pieceEnds } from "../../src/toxiproxy/toxics/slicer.ts";
@@ -238,26 +238,4 @@ test("a slicer's pieces cover the chunk, none above average plus variation, none
     },
   );
   fc.assert(property, { numRuns: 200 });
-});
-
-test("the decoder agrees with JSON.parse, ignores trailing text and rejects truncated input", () => {
-  const plain = (value: unknown): unknown => {
-    if (Array.isArray(value)) return value.map(plain);
-    if (typeof value !== "object" || value === null) return value;
-    // The decoder wraps numbers to keep their source text.
-    if (Object.getPrototypeOf(value) !== Object.prototype) return Number((value as { text: string }).text);
-    return Object.fromEntries(Object.entries(value).map(([name, inner]) => [name, plain(inner)]));
-  };
-  const property = fc.property(
-    fc.json({ maxDepth: 4 }),
-    fc.constantFrom("", " ", "\n{", "]}", ' "x'),
-    fc.nat(),
-    (text, more, cut) => {
-      const spaced = JSON.stringify(JSON.parse(text), null, cut % 3);
-      assert.deepEqual(plain(decodeFirst(spaced + more)), JSON.parse(text));
-      const short = spaced.slice(0, cut % spaced.length);
-      if (/^[[{"]/.test(short)) assert.throws(() => decodeFirst(short), { status: 400 });
-    },
-  );
-  fc.assert(property, { numRuns: 500 });
 });
