@@ -1,10 +1,9 @@
 /** `--open`: shows a command's page in the user's browser. */
-import { spawn } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, writeSync } from "node:fs";
-import { resolve } from "node:path";
+import { basename, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { onPath } from "../../harness/host/exec.ts";
 import { type Option, toggle } from "./option.ts";
 import { printable } from "./printable.ts";
 
@@ -34,41 +33,38 @@ export async function openPage(page: string | undefined): Promise<void> {
     return;
   }
   try {
-    if (outerDescriptor === null) await launch(openerOf(process.platform, process.env), pathToFileURL(page).href);
+    if (outerDescriptor === null) await awaitStart(await launch(resolve(page)));
     else writeSync(outerDescriptor, resolve(page));
   } catch (error) {
     const remedy = "set BROWSER to a program that shows it";
-    console.error(printable(`warning: cannot open ${page}: ${(error as Error).message}; ${remedy}`));
+    const { code, path, message } = error as NodeJS.ErrnoException;
+    const cause = code === "ENOENT" ? `${path} was not found` : message;
+    console.error(printable(`warning: cannot open ${page}: ${cause}; ${remedy}`));
   }
 }
 
-/** The program that shows a URL. */
-export function openerOf(platform: NodeJS.Platform, environment: NodeJS.ProcessEnv): string {
-  const { BROWSER: browser = "", WSL_DISTRO_NAME: wslDistribution } = environment;
-  // The variable may also hold a list or a command template, which xdg-open interprets.
-  if (browser !== "" && !/:|%s/.test(browser)) return browser;
-  if (platform === "darwin") return "open";
-  return wslDistribution !== undefined && onPath("wslview", environment) !== null ? "wslview" : "xdg-open";
-}
-
-/** A program's path may contain spaces, so its arguments begin at the first flag, as in "firefox --new-tab". */
-function wordsOf(opener: string): readonly string[] {
-  const flagsAt = opener.search(/\s+-/);
-  if (flagsAt <= 0 || existsSync(opener)) return [opener];
-  return [opener.slice(0, flagsAt), ...opener.slice(flagsAt).trim().split(/\s+/)];
-}
-
-async function launch(opener: string, url: string): Promise<void> {
-  const [program = opener, ...flags] = wordsOf(opener);
+async function launch(page: string): Promise<ChildProcess> {
+  const browser = process.env["BROWSER"] ?? "";
+  const url = pathToFileURL(page).href;
+  // On WSL, the package translates a path for Windows, but not a URL.
+  if (browser === "") return await (await import("open")).default(page);
+  // The package's xdg-open interprets a list or a command template, in which a path could have no spaces.
+  if (/:|%s/.test(browser)) return await (await import("open")).default(url);
+  // On macOS, the package's `app` names an application, and cannot be a script. A program's path may contain spaces,
+  // so its arguments begin at the first flag, as in "firefox --new-tab".
+  const [, program = browser, flags = ""] = (!existsSync(browser) && /^(.+?)\s+(-.*)$/.exec(browser)) || [];
   // The browser outlives the command, and must not hold its pipes open or get its signals.
-  const child = spawn(program, [...flags, url], { detached: true, stdio: "ignore" });
-  const waiting = AbortSignal.timeout(OPENER_WAIT_MS);
-  try {
-    const [code, signal] = await once(child, "exit", { signal: waiting });
-    if (code !== 0) throw new Error(`${program} ended with ${signal ?? `exit code ${code}`}`);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") throw new Error(`${program} was not found`);
-    if (!waiting.aborted) throw error;
-    child.unref();
-  }
+  const args = [...(flags.match(/\S+/g) ?? []), url];
+  const child = spawn(program, args, { detached: true, stdio: "ignore" });
+  await once(child, "spawn");
+  return child;
+}
+
+async function awaitStart(opener: ChildProcess): Promise<void> {
+  opener.ref();
+  if ((opener.exitCode ?? opener.signalCode) === null)
+    await once(opener, "exit", { signal: AbortSignal.timeout(OPENER_WAIT_MS) }).catch(() => opener.unref());
+  const { exitCode, signalCode, spawnfile } = opener;
+  if (exitCode || signalCode)
+    throw new Error(`${basename(spawnfile)} ended with ${signalCode ?? `exit code ${exitCode}`}`);
 }

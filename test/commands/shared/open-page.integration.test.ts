@@ -1,13 +1,13 @@
 /** `--open`, with a fake browser. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { programFor } from "../../../src/commands/program.ts";
-import { OPEN, openerOf } from "../../../src/commands/shared/open-page.ts";
+import { OPEN } from "../../../src/commands/shared/open-page.ts";
 import { publishResult } from "../../../src/commands/shared/outputs.ts";
 import { decideOutcome } from "../../../src/harness/model/outcome.ts";
 import { eventually } from "../../support/etcd-server.ts";
@@ -86,14 +86,22 @@ test("report --open ends while the browser goes on", async (t) => {
   assert.deepEqual([ended.status, ended.stderr, url], [0, "", pathToFileURL(join(run, "report.html")).href]);
 });
 
-test("without a program in BROWSER, the system's opener is used", (t) => {
+test("without a program in BROWSER, the system's opener gets the page", {
+  skip: process.platform !== "linux" && "needs xdg-open, which is the opener only on Linux",
+}, async (t) => {
   const { folder, browser } = setUp(t);
-  const wsl = { WSL_DISTRO_NAME: "Debian", PATH: folder };
-  assert.equal(openerOf("darwin", {}), "open");
-  assert.equal(openerOf("linux", { BROWSER: "firefox %s:chromium" }), "xdg-open");
-  assert.equal(openerOf("linux", wsl), "xdg-open");
-  renameSync(browser.program, join(folder, "wslview"));
-  assert.equal(openerOf("linux", wsl), "wslview");
+  const page = join(folder, "report.html");
+  writeFileSync(page, "");
+  // Without a desktop, xdg-open tries run-mailcap, and then the programs in BROWSER or, by default, www-browser.
+  writeFileSync(join(folder, "run-mailcap"), "#!/bin/sh\nexit 1\n", { mode: 0o755 });
+  writeFileSync(join(folder, "www-browser"), `#!/bin/sh\nexec '${browser.program}' "$@"\n`, { mode: 0o755 });
+  for (const [i, BROWSER] of ["", "none:www-browser --tab=%s"].entries()) {
+    const env = { PATH: `${folder}:${process.env["PATH"]}`, HOME: folder, BROWSER };
+    const ended = spawnSync(process.execPath, [FAULTLINE, "report", folder, "--open"], { encoding: "utf8", env });
+    assert.deepEqual([ended.status, ended.stderr], [0, ""]);
+    await eventually(() => browser.lines().length > i, "the browser's start");
+  }
+  assert.deepEqual(browser.lines(), [page, `--tab=${pathToFileURL(page).href}`]);
 });
 
 test("every command that writes a page takes --open, and no repeat command has it", async () => {
