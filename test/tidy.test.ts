@@ -667,7 +667,8 @@ test("reports and runs get stored files already upgraded", () => {
 
 /** Restricts imports of npm packages and Node built-ins, which keeps the server's core and the checks free of I/O. */
 const EXTERNAL_IMPORTS: readonly { readonly modules: RegExp; readonly allowed: RegExp }[] = [
-  { modules: /^src\/(base|proto|client|grpc)$/, allowed: /^$/ },
+  { modules: /^src\/base$/, allowed: /^(@exodus\/bytes\/encoding-lite\.js|@node-rs\/crc32|string-width)$/ },
+  { modules: /^src\/(proto|client|grpc)$/, allowed: /^$/ },
   { modules: /^src\/env$/, allowed: /^$/ },
   {
     modules:

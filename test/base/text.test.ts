@@ -1,4 +1,4 @@
-/** Encoding detection, line endings and error messages of the text decoder. */
+/** Byte-order marks, line endings and error messages of the text decoder. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readText, TextError, TextReader } from "../../src/base/text.ts";
@@ -15,8 +15,6 @@ const FORMS: Readonly<Record<string, Buffer>> = {
   "UTF-8 with a BOM": bytes(`\ufeff${TEXT}`),
   "UTF-16 with a BOM": bytes(`\ufeff${TEXT}`, "utf16le"),
   "big-endian UTF-16 with a BOM": swapped(`\ufeff${TEXT}`),
-  "UTF-16 without a BOM": bytes(TEXT, "utf16le"),
-  "big-endian UTF-16 without a BOM": swapped(TEXT),
   "CR line endings": bytes(TEXT.replaceAll("\r\n", "\r")),
 };
 
@@ -40,22 +38,18 @@ function decodeError(file: Uint8Array): TextError {
   return assert.fail("expected a TextError");
 }
 
-test("a legacy code page is rejected with the line and the offending byte", () => {
-  const of = (text: string): [string, number | null] => {
-    const { message, linesBefore } = decodeError(bytes(text, "latin1"));
-    return [message, linesBefore];
-  };
-  const advice = "is not valid UTF-8: save the file as UTF-8";
-  assert.deepEqual(of("a: 1\nb: schlüssel\n"), [`byte 0xFC ("ü" in Windows-1252) ${advice}`, 1]);
-  assert.deepEqual(of("naïve\n"), [`byte 0xEF ("ï" in Windows-1252) ${advice}`, 0]);
-  assert.deepEqual(of("\u0081\n"), [`byte 0x81 ${advice}`, 0]);
-  assert.deepEqual(of("ï¿½ü\n"), [`byte 0xFC ("ü" in Windows-1252) ${advice}`, 0]);
-});
-
-test("archives and unsupported encodings are identified in the error", () => {
-  assert.match(decodeError(Buffer.from("504b0304140000", "hex")).message, /^a zip archive: unpack it$/);
-  assert.match(decodeError(Buffer.from("fffe00006e000000", "hex")).message, /^UTF-32: save it as UTF-8$/);
-  assert.match(decodeError(Buffer.from("fffe00d86100", "hex")).message, /^invalid UTF-16/);
+test("any other encoding, and an archive, get one line that asks for UTF-8", () => {
+  const ascii = "name: a\n";
+  for (const file of [
+    bytes("a: 1\nb: schlüssel\n", "latin1"),
+    bytes("ü", "latin1"),
+    bytes(ascii, "utf16le"),
+    swapped(ascii),
+    Buffer.from("fffe00006e000000", "hex"),
+    Buffer.from("fffe00d86100", "hex"),
+    Buffer.from("504b0304140000000800a98c", "hex"),
+  ])
+    assert.equal(decodeError(file).message, "not UTF-8 text: save it as UTF-8", file.toString("hex"));
 });
 
 test("a file truncated inside a character is reported as truncated, not as a legacy code page", () => {

@@ -43,7 +43,7 @@ async function* prepend(head: Uint8Array, pieces: AsyncIterator<Uint8Array>): As
 
 /**
  * Reads a whole file or standard input ("-") as text; see `readBytes` and `readText`. Stops as soon as the content
- * exceeds `bytesMax`. Throws system errors, and `TextError` with the file and line in its message.
+ * exceeds `bytesMax`. Throws system errors, and `TextError` with the file in its message.
  */
 export async function readTextFile(file: string, bytesMax: number): Promise<string> {
   const name = displayName(file);
@@ -52,13 +52,12 @@ export async function readTextFile(file: string, bytesMax: number): Promise<stri
   for await (const piece of readBytes(file)) {
     pieces.push(piece);
     length += piece.length;
-    if (length > bytesMax) throw new TextError(`${name}: more than ${bytesMax >> 10} KiB`, null);
+    if (length > bytesMax) throw new TextError(`${name}: more than ${bytesMax >> 10} KiB`);
   }
   try {
     return readText(Buffer.concat(pieces));
   } catch (error) {
     if (!(error instanceof TextError)) throw error;
-    const line = error.linesBefore === null ? "" : `:${error.linesBefore + 1}`;
-    throw new TextError(`${name}${line}: ${error.message}`, error.linesBefore, error.isTruncated);
+    throw new TextError(`${name}: ${error.message}`);
   }
 }

@@ -171,11 +171,8 @@ export async function* linesOf(
 }
 
 function toHistoryError(error: unknown, name: string, line: number): unknown {
-  if (error instanceof TextError) {
-    if (error.isTruncated) return truncatedError(name, line);
-    const place = error.linesBefore === null ? "" : `:${line + error.linesBefore + 1}`;
-    return new HistoryError(`${name}${place}: ${error.message}`);
-  }
+  if (error instanceof TextError)
+    return error.isTruncated ? truncatedError(name, line) : new HistoryError(`${name}: ${error.message}`);
   const { code, message } = error as NodeJS.ErrnoException;
   if (code === "Z_BUF_ERROR") return truncatedError(name, line);
   return code?.startsWith("Z_") ? new HistoryError(`${name}: corrupt after line ${line}: ${message}`) : error;

@@ -46,10 +46,10 @@ test("the size limit applies to the decompressed content", async () => {
   });
 });
 
-test("a decoding error names the file and the line", async () => {
+test("a decoding error names the file", async () => {
   const file = fileOf(Buffer.from("a\nü\n", "latin1"));
   await assert.rejects(
     readTextFile(file, 10),
-    (error) => error instanceof TextError && error.message.startsWith(`${file}:2: byte 0xFC `),
+    (error) => error instanceof TextError && error.message === `${file}: not UTF-8 text: save it as UTF-8`,
   );
 });

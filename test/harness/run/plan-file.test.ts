@@ -99,10 +99,7 @@ test("a mistyped plan name gets only its suggestion, and an unknown one the comm
 test("a file that is not valid UTF-8 or is too large is rejected by name", async () => {
   const file = join(folder, "latin.yaml");
   writeFileSync(file, Buffer.from("name: x\nkeys: { prefix: schlüssel/ }\n", "latin1"));
-  assert.match(
-    (await errorLines(file))[0] ?? "",
-    /latin\.yaml:2: byte 0xFC \("ü" in Windows-1252\) is not valid UTF-8/,
-  );
+  assert.match((await errorLines(file))[0] ?? "", /latin\.yaml: not UTF-8 text: save it as UTF-8/);
   writeFileSync(file, gzipSync(Buffer.alloc(10_000_000)));
   assert.deepEqual(await errorLines(file), [`${file}: more than 256 KiB`]);
 });

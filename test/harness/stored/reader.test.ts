@@ -120,7 +120,7 @@ test("an invalid record is reported with its file, line and field", async () => 
     "FILE:1: not JSON: expected one object per line, as `jq -c` writes",
   );
   const { error } = await readAll(Buffer.from(`${HEADER}\n\n${broken({ member: "mün" })}\n`, "latin1"));
-  assert.match(String(error), /:3: byte 0xFC \("ü" in Windows-1252\) is not valid UTF-8/);
+  assert.match(String(error), /: not UTF-8 text: save it as UTF-8$/);
   assert.equal(await errorOf(HEADER, good, "[]"), "FILE:3: a record: expected an object, got []");
 });
 

@@ -242,3 +242,19 @@ test("requests and WebSockets take HTTPS_PROXY or a SOCKS proxy, which resolves 
   }
   assert.deepEqual(destinations, Array(4).fill(`api.localhost:${port}`));
 });
+
+test("a kubeconfig and a token file that PowerShell has saved as UTF-16 are read", async (t) => {
+  const folder = temporaryDirectory(t);
+  const save = (name: string, text: string): string => {
+    writeFileSync(join(folder, name), `\ufeff${text}\r\n`, "utf16le");
+    return join(folder, name);
+  };
+  const server = `http://127.0.0.1:${await listen(t, createHttpServer(echo))}`;
+  const config = {
+    clusters: [{ name: "c", cluster: { server, "insecure-skip-tls-verify": true } }],
+    users: [{ name: "u", user: { tokenFile: save("token", "t") } }],
+    contexts: [{ name: "named", context: { cluster: "c", user: "u" } }],
+  };
+  const settings = connectionSettings({ context: "named", kubeconfig: save("config", JSON.stringify(config)) }, {});
+  assert.equal(await sent(new KubernetesApi(settings, {}, () => undefined)), "Bearer t");
+});

@@ -1,5 +1,7 @@
 /** Turns a kubeconfig's user into the headers and the client certificate of a request. */
+
 import { readFileSync } from "node:fs";
+import { readText } from "../../../../base/text.ts";
 import type { PluginResult } from "./credential-plugin.ts";
 import type { PluginConfig, UserConfig } from "./kubeconfig.ts";
 
@@ -43,7 +45,7 @@ function authorizationOf(user: UserConfig): string | undefined {
   const { tokenFile = stored["tokenFile"], username, password = "" } = user;
   let token = user.token ?? stored["id-token"] ?? stored["access-token"];
   try {
-    if (tokenFile !== undefined) token = readFileSync(tokenFile, "utf8").trim();
+    if (tokenFile !== undefined) token = readText(readFileSync(tokenFile)).trim();
   } catch (error) {
     if (token === undefined) throw error;
   }

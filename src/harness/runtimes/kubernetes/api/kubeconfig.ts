@@ -7,6 +7,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { delimiter, dirname, join, resolve, sep } from "node:path";
 import { parseAllDocuments, YAMLError } from "yaml";
+import { readText, TextError } from "../../../../base/text.ts";
 import { isSystemError } from "../../../model/exit.ts";
 import { PlanError } from "../../../plan/error.ts";
 
@@ -113,13 +114,13 @@ function readDocument(file: string): Fields {
   const withoutEmpty = (key: unknown, value: unknown): unknown =>
     value === null || (value === "" && key !== "value" && !/^\d+$/.test(String(key))) ? undefined : value;
   try {
-    const [first] = parseAllDocuments(readFileSync(file, "utf8"), { merge: true, logLevel: "error" });
+    const [first] = parseAllDocuments(readText(readFileSync(file)), { merge: true, logLevel: "error" });
     if (first?.errors[0] !== undefined) throw first.errors[0];
     return Object(first?.toJS({ reviver: withoutEmpty })) as Fields;
   } catch (error) {
     // The parser's messages quote the file, which holds credentials.
     const line = error instanceof YAMLError ? ` at line ${error.linePos?.[0].line}` : "";
-    const cause = isSystemError(error) ? error.message : `invalid YAML${line}`;
+    const cause = isSystemError(error) || error instanceof TextError ? error.message : `invalid YAML${line}`;
     throw new PlanError(`cannot read the kubeconfig ${file}: ${cause}`);
   }
 }
