@@ -1,4 +1,5 @@
 /** The `-w table` output format. */
+import { alignLeft, alignRight, widthOf } from "../base/columns.ts";
 import type { Context } from "./context.ts";
 
 /** The left, inner and right corners of each rule, and the lines between them. */
@@ -10,18 +11,18 @@ const BORDERS = {
 /** Prints a table in the style of Go's etcdctl: titles centred, cells right-aligned. */
 export function printTable(context: Context, titles: readonly string[], rows: readonly (readonly string[])[]): void {
   const { top, middle, bottom, across, down } = BORDERS[context.flags.compat];
-  const widths = titles.map((title, i) => Math.max(title.length, ...rows.map((row) => (row[i] ?? "").length)));
+  const widths = titles.map((title, i) => Math.max(widthOf(title), ...rows.map((row) => widthOf(row[i] ?? ""))));
   const rule = ([left, inner, right]: string): string =>
     `${left}${widths.map((width) => across.repeat(width + 2)).join(inner)}${right}`;
   const draw = (cells: readonly string[], align: (text: string, width: number) => string): string =>
     `${down}${widths.map((width, i) => ` ${align(cells[i] ?? "", width)} `).join(down)}${down}`;
   context.lines([rule(top), draw(titles, centre)]);
   if (rows.length > 0) context.line(rule(middle));
-  for (const row of rows) context.line(draw(row, (text, width) => text.padStart(width)));
+  for (const row of rows) context.line(draw(row, alignRight));
   context.line(rule(bottom));
 }
 
 function centre(text: string, width: number): string {
-  const left = Math.floor((width - text.length) / 2);
-  return " ".repeat(left) + text.padEnd(width - left);
+  const left = Math.floor((width - widthOf(text)) / 2);
+  return " ".repeat(left) + alignLeft(text, width - left);
 }

@@ -1,5 +1,6 @@
 /** `faultline doctor`: checks what this machine can run, and says how to fix what is missing. */
 
+import { alignLeft, widthOf } from "../../base/columns.ts";
 import { faultlineVersion } from "../../harness/host/package.ts";
 import { EXIT } from "../../harness/model/exit.ts";
 import { type Command, defineCommand } from "../shared/command.ts";
@@ -50,11 +51,11 @@ async function diagnose(reportsDir: string): Promise<DoctorReport> {
 
 function diagnosisText({ faultlineVersion, platform, ready, findings }: DoctorReport): string {
   const stateWidth = Math.max(...findings.map(({ state }) => state.length));
-  const nameWidth = Math.max(...findings.map(({ name }) => name.length));
+  const nameWidth = Math.max(...findings.map(({ name }) => widthOf(name)));
   const indent = " ".repeat(stateWidth + nameWidth + 4);
   const rows = findings.flatMap(({ name, state, needed, found, enables, remedy }) => {
     const colour = COLOURS[state === "missing" && needed ? "needed" : state];
-    const row = `${paint(state.padEnd(stateWidth), colour)}  ${name.padEnd(nameWidth)}  ${found}`;
+    const row = `${paint(state.padEnd(stateWidth), colour)}  ${alignLeft(name, nameWidth)}  ${found}`;
     return remedy === null ? [row] : [row, `${indent}needed for: ${enables}`, `${indent}fix: ${remedy}`];
   });
   const conclusion = ready

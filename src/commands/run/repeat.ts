@@ -1,5 +1,6 @@
 /** What `faultline run --repeat N` prints: a line for each run, then the metrics, the outcome and the failure rate. */
 
+import { alignLeft } from "../../base/columns.ts";
 import { markLegend, metricCaveats, repeatTable } from "../../harness/bench/vary/document.ts";
 import type { MetricSummary } from "../../harness/bench/vary/metrics.ts";
 import { EXIT } from "../../harness/model/exit.ts";
@@ -60,7 +61,7 @@ export function runLines(one: RepeatedRun, number: number, times: number): strin
   if (verdict.outcome.status !== "FAIL") return [line];
   const broken = verdict.checks.filter((check) => check.verdict === "invalid");
   const shown = [
-    ...broken.map((check) => `${check.check.padEnd(8)} ${check.summary}`),
+    ...broken.map((check) => `${alignLeft(check.check, 8)} ${check.summary}`),
     ...(leases === null ? [] : leaseLines(leases)),
     `report   ${report}`,
     `repeat   ${command}`,

@@ -1,6 +1,6 @@
 /** Lays out paragraphs, facts and tables for a terminal. Every width is in columns, and may be infinite. */
 
-import { stripVTControlCharacters } from "node:util";
+import { alignLeft, widthOf } from "../../base/columns.ts";
 import { type Fact, isListing, styled, type Text, type TextBlock } from "../../harness/report/document/result.ts";
 import { formatTable, paint } from "./table.ts";
 
@@ -21,7 +21,7 @@ export function terminalWidth(): number {
 
 /** `text` after `prefix`, broken at words and aligned under its own start. Code stays whole, for pasting. */
 export function hanging(prefix: string, text: Text, width: number): string[] {
-  const indent = stripVTControlCharacters(prefix).length;
+  const indent = widthOf(prefix);
   return wrapped(text, Math.max(PROSE_WIDTH_MIN, width - indent)).map(
     (line, i) => (i === 0 ? prefix : " ".repeat(indent)) + line,
   );
@@ -30,10 +30,12 @@ export function hanging(prefix: string, text: Text, width: number): string[] {
 function wrapped(given: Text, width: number): string[] {
   const { text, style = "soft" } = styled(given);
   const lines: string[] = [];
+  let lastWidth = 0;
   for (const word of style === "code" ? [oneLine(text)] : oneLine(text).split(BREAK)) {
-    const last = lines.at(-1);
-    if (last === undefined || last.length + 1 + word.length > width) lines.push(word);
-    else lines[lines.length - 1] = `${last} ${word}`;
+    const wordWidth = Number.isFinite(width) ? widthOf(word) : 0;
+    const fits = lines.length > 0 && lastWidth + 1 + wordWidth <= width;
+    lines.push(fits ? `${lines.pop()} ${word}` : word);
+    lastWidth = fits ? lastWidth + 1 + wordWidth : wordWidth;
   }
   const colour = STYLE_COLOURS[style];
   return colour === null ? lines : lines.map((line) => paint(line, colour));
@@ -60,9 +62,9 @@ function paragraphLines(paragraph: Text, width: number): readonly string[] {
 }
 
 function factLines(facts: readonly Fact[], width: number, indent: string): readonly string[] {
-  const longest = Math.max(...facts.map(([name]) => name.length));
+  const longest = Math.max(...facts.map(([name]) => widthOf(oneLine(name))));
   const nameWidth = longest < NAME_WIDTH_MIN ? NAME_WIDTH_MIN : longest + GAP;
-  return facts.flatMap(([name, value]) => hanging(indent + oneLine(name).padEnd(nameWidth), value, width));
+  return facts.flatMap(([name, value]) => hanging(indent + alignLeft(oneLine(name), nameWidth), value, width));
 }
 
 interface LaidOutColumn {
@@ -77,11 +79,11 @@ function tableLines({ columns, rows }: Extract<TextBlock, { rows: unknown }>, wi
   const all = columns.map((column, i): LaidOutColumn => {
     const { title, kind } = typeof column === "string" ? { title: column, kind: undefined } : column;
     const cells = [title, ...rows.map((row) => row[i] ?? "")];
-    return { cells, isProse: i === 0 || kind !== undefined, width: widthOf(cells, Number.POSITIVE_INFINITY) };
+    return { cells, isProse: i === 0 || kind !== undefined, width: cellsWidth(cells, Number.POSITIVE_INFINITY) };
   });
   for (const column of all.filter(({ isProse }) => isProse).sort((a, b) => b.width - a.width)) {
     const excess = totalWidth(all) - width;
-    if (excess > 0) column.width = widthOf(column.cells, Math.max(PROSE_WIDTH_MIN, column.width - excess));
+    if (excess > 0) column.width = cellsWidth(column.cells, Math.max(PROSE_WIDTH_MIN, column.width - excess));
   }
   const leading = all.slice(0, 2).filter(({ isProse }) => isProse);
   const names = totalWidth(leading) > width / 2 ? all.slice(0, 1) : leading;
@@ -114,7 +116,7 @@ function partText(columns: readonly LaidOutColumn[]): string {
     const cells = rows[i]?.cells ?? [];
     const spanning = cells.find(({ spansRow }) => spansRow);
     if (spanning === undefined) return line;
-    return line.padEnd(totalWidth(columns.slice(0, cells.indexOf(spanning))) + GAP) + oneLine(spanning.text);
+    return alignLeft(line, totalWidth(columns.slice(0, cells.indexOf(spanning))) + GAP) + oneLine(spanning.text);
   });
   return lines.join("\n");
 }
@@ -125,10 +127,8 @@ function cellLines(cell: Text, width: number): readonly string[] {
 }
 
 /** The width that the cells need once they are wrapped at `limit`. A long word can exceed it. */
-function widthOf(cells: readonly Text[], limit: number): number {
-  return cells
-    .flatMap((cell) => cellLines(cell, limit))
-    .reduce((most, line) => Math.max(most, stripVTControlCharacters(line).length), 0);
+function cellsWidth(cells: readonly Text[], limit: number): number {
+  return cells.flatMap((cell) => cellLines(cell, limit)).reduce((most, line) => Math.max(most, widthOf(line)), 0);
 }
 
 function totalWidth(columns: readonly LaidOutColumn[]): number {

@@ -1,5 +1,6 @@
 /** Renders a result document for the terminal, where it ends on its head. */
 
+import { alignLeft, widthOf } from "../../base/columns.ts";
 import { plural } from "../../harness/model/format.ts";
 import type { Evidence, Outcome } from "../../harness/model/outcome.ts";
 import {
@@ -101,7 +102,7 @@ function footerLines(
     ...(terminal?.footer ?? []),
     ...(command === undefined ? [] : [["repeat", command] as const]),
   ];
-  const nameWidth = Math.max(NAME_WIDTH_MIN, ...places.map(([name]) => name.length + 2));
+  const nameWidth = Math.max(NAME_WIDTH_MIN, ...places.map(([name]) => widthOf(name) + 2));
   const isListed = (text: string): boolean => places.some(([, value]) => value === text);
   return [
     ...next.flatMap((step, i) => [
@@ -110,7 +111,7 @@ function footerLines(
         ? []
         : step.command.split("\n").map((line) => `${" ".repeat(nameWidth)}  ${line}`)),
     ]),
-    ...places.map(([name, value]) => name.padEnd(nameWidth) + styled(value).text),
+    ...places.map(([name, value]) => alignLeft(name, nameWidth) + styled(value).text),
   ];
 }
 

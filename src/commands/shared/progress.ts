@@ -1,5 +1,6 @@
 /** Prints a command's progress to standard error. */
 
+import { cutToWidth } from "../../base/columns.ts";
 import { redact } from "../../harness/secrets/known.ts";
 import { printable } from "./printable.ts";
 
@@ -52,7 +53,7 @@ export class Progress {
       const line = `${this.#clock()} ${text}`;
       if (line === this.#drawn) return;
       this.#clear();
-      this.#out.write(`${this.#clock()} ${printable(redact(text))}`.slice(0, (this.#out.columns ?? 80) - 1));
+      this.#out.write(cutToWidth(`${this.#clock()} ${printable(redact(text))}`, (this.#out.columns ?? 80) - 1));
       this.#drawn = line;
       return;
     }

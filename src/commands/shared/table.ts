@@ -1,13 +1,12 @@
 /** Tables and colours for terminal output. */
 
-import { stripVTControlCharacters } from "node:util";
+import { alignLeft, alignRight, widthOf } from "../../base/columns.ts";
 
 /** By default, aligns the first column left and the others right. A row with a single cell is printed as a heading. */
 export function formatTable(
   rows: readonly (readonly string[])[],
   isLeft = (column: number): boolean => column === 0,
 ): string {
-  const widthOf = (cell: string): number => stripVTControlCharacters(cell).length;
   const widths: number[] = [];
   for (const row of rows)
     if (row.length > 1)
@@ -19,10 +18,7 @@ export function formatTable(
       row.length === 1
         ? (row[0] as string)
         : row
-            .map((cell, i) => {
-              const padding = " ".repeat((widths[i] as number) - widthOf(cell));
-              return isLeft(i) ? cell + padding : padding + cell;
-            })
+            .map((cell, i) => (isLeft(i) ? alignLeft : alignRight)(cell, widths[i] as number))
             .join("  ")
             .trimEnd(),
     )
