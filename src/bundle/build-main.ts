@@ -44,6 +44,8 @@ const TRIMMED: Readonly<Record<string, string>> = {
   "prom-client": ["Counter", "Gauge", "Histogram", "Registry"]
     .map((name) => `export { default as ${name} } from "prom-client/lib/${name.toLowerCase()}.js";`)
     .join("\n"),
+  // Its segmenter and its patterns are slow to create, so the package loads when it is first called.
+  "string-width": `export default (text) => require("./node_modules/string-width/index.js").default(text);`,
   // pino's transports, which run in worker threads.
   "thread-stream": "",
   // lmdb's default encoder, which has a native addon. The backend brings its own encoder.
@@ -111,8 +113,8 @@ async function writeBundle(program: Program): Promise<readonly string[]> {
     target: "node20.19",
     banner: { js: `(function (require, bundleHost) { "use strict";` },
     footer: { js: "})" },
-    // The server needs this large package only for a configuration file.
-    external: program === "faultline" ? [] : ["yaml"],
+    // The first package looks for its native addon beside itself. The server needs yaml only for a configuration file.
+    external: ["@node-rs/crc32", ...(program === "faultline" ? [] : ["yaml"])],
     plugins: [AS_SCRIPT],
     sourcemap: "external",
     sourcesContent: false,

@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Crc32cOfParts, crc32c } from "../../src/base/crc32c.ts";
-import { fold } from "../../src/base/crc32c-fold.ts";
 import { Prng } from "../../src/base/prng.ts";
 import fc from "../support/fast-check.ts";
 
@@ -29,15 +28,10 @@ test("matches a bitwise implementation for any slice and any split", () => {
   );
 });
 
-test("a folded input has the same checksum, at each length around the threshold and around the ends of parts", () => {
+test("a long input has the same checksum at each alignment", () => {
   const all = randomBytes(35_000);
-  assert.notEqual(fold(all, 0), null, "this Node runs the WebAssembly module");
-  for (const around of [4096, 16_384 + 836, 2 * 16_384 + 836])
-    for (let length = around - 2; length <= around + 33; length++) {
-      const start = length % 7;
-      const end = start + length;
-      assert.equal(crc32c(all, crc32c(all, 0, 0, start), start, end), bitwise(all.subarray(0, end)), `${length} bytes`);
-    }
+  for (let start = 0; start < 17; start++)
+    assert.equal(crc32c(all, crc32c(all, 0, 0, start), start), bitwise(all), `from byte ${start}`);
 });
 
 test("the checksum of parts is that of their concatenation, even if each part is overwritten afterwards", () => {
