@@ -21,7 +21,7 @@ test("a released run is checked for liveness, and its timeouts no longer meet a 
   const { outcome, thresholds = [] } = await checkRunFolder(folder, BUILT_IN);
   assert.deepEqual(
     thresholds.map(({ text, verdict }) => `${text}: ${verdict}`),
-    ["get-linearizable.cut.longest < 2s: missed", "request.steady.cpu < 1s: met", "request.steady.p60 < 1s: met"],
+    ["get-linearizable.cut.max < 2s: missed", "request.steady.cpu < 1s: met", "request.steady.p60 < 1s: met"],
   );
   assert.equal(outcome.notes.find(({ subject }) => subject === "liveness")?.kind, "pass");
 });
