@@ -317,7 +317,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   "src/toxiproxy": ["src/base", "src/env", "src/env/node"],
   "src/harness/model": [],
   "src/harness/policy": ["src/base", "src/harness/model"],
-  "src/harness/secrets": ["src/base", "src/harness/model"],
+  "src/harness/secrets": ["src/base", "src/harness/host", "src/harness/model"],
   "src/harness/stats": ["src/base", "src/harness/model"],
   "src/harness/host": ["src/base", "src/env", "src/env/node", "src/harness/model"],
   "src/harness/plan": [

@@ -16,7 +16,7 @@ import type { RegressionQuestion } from "../harness/reproduce/bisect/regression.
 import { chooseFollowed } from "../harness/reproduce/trials/followed.ts";
 import { recordedTrial } from "../harness/reproduce/trials/runner.ts";
 import { loadPlanFile } from "../harness/run/plan-file.ts";
-import { addQuotedSecrets } from "../harness/stored/quoted-secrets.ts";
+import { addSecretsOfRun } from "../harness/stored/quoted-secrets.ts";
 import { announce } from "./shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
@@ -73,7 +73,7 @@ export const BISECT: Command = defineCommand({ name: "bisect", options: OPTIONS,
 
 async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
   const { runtime, set, seed, limit, resume } = options;
-  addQuotedSecrets(options.plan);
+  addSecretsOfRun(options.plan);
   const plugins = await pluginsOf(options);
   const good = readLaunchedTarget(options.good, plugins.registry.targets, "faultline: --good");
   const bad = readLaunchedTarget(options.bad, plugins.registry.targets, "faultline: --bad");

@@ -17,7 +17,7 @@ import { valuesText } from "../harness/reproduce/trials/thresholds.ts";
 import { type LoadedPlan, loadPlanFile, readPlanOnce } from "../harness/run/plan-file.ts";
 import { Series } from "../harness/run/series/series.ts";
 import type { Rate } from "../harness/stats/binomial.ts";
-import { addQuotedSecrets } from "../harness/stored/quoted-secrets.ts";
+import { addSecretsOfRun } from "../harness/stored/quoted-secrets.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { announce } from "./shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "./shared/command.ts";
@@ -60,7 +60,7 @@ async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promi
   const { check, runtime, set = [], newSet = [] } = options;
   if (newSet.length === 0 && (options.old === undefined || options.new === undefined))
     throw new CommandError("faultline: name both builds with --old and --new, or the fix with --new-set");
-  addQuotedSecrets(options.plan);
+  addSecretsOfRun(options.plan);
   const plugins = await pluginsOf(options);
   const [oldTarget, newTarget] = (["old", "new"] as const).map((flag) => {
     const text = options[flag];

@@ -24,7 +24,15 @@ const VARIABLES = {
   LONG: MARK.repeat(500),
   UNPRINTED: "Never-printed-7",
 };
-const SETTINGS = Object.entries(variablesOf("set")).map(([name, value]) => [`apps.app.env.${name}`, value]);
+/** No name gives these away. */
+const unnamedOf = (place: string): Record<string, string> => ({
+  [`${place}_cipher`.toUpperCase()]: `${MARK}${place}-cipher`,
+  [`${place}_source`.toUpperCase()]: `orders:${MARK}${place}'s@tcp(db:3306)/orders`,
+});
+const SETTINGS = Object.entries({ ...variablesOf("set"), ...unnamedOf("set") }).map(([name, value]) => [
+  `apps.app.env.${name}`,
+  value,
+]);
 const SET = SETTINGS.flatMap((setting) => ["--set", setting.join("=")]);
 const OUTPUTS = ["--junit", "junit.xml", "--markdown", "result.md", "--github"];
 /** All other files belong to a run folder's own record. */
@@ -40,6 +48,7 @@ process.exitCode = 7;
 const COMMAND = [
   ...["node", "--env-file=.env", "app.mjs", "--key=client.pem", "--config=app.conf", `db://me:${MARK}url@db/main`],
   ...WORDS.flatMap((word) => [`--${word}=${MARK}joined-${word}`, `--db-${word}`, `${MARK}apart-${word}`]),
+  ...["-k", `${MARK}short`, `-p${MARK}attached`, `--unlock=${MARK} and a phrase`],
 ];
 const PLAN = {
   name: "leaky",
@@ -52,7 +61,7 @@ const PLAN = {
       verify: COMMAND,
       restart: "never",
       finishWithin: "60s",
-      env: { ...variablesOf("plan"), COLOUR: "ordinary-setting" },
+      env: { ...variablesOf("plan"), ...unnamedOf("plan"), COLOUR: "plain-value" },
       passEnv: ["BY_NAME", "LONG", "UNPRINTED"],
     },
   ],
@@ -133,13 +142,14 @@ test("the data that the failed run keeps is sparse", () => {
 test("later commands redact what they have no variable for, and keep the rest readable", () => {
   rmSync(join(run, "report.html"));
   for (const args of [[run], [run, run], [run, "--csv"], [workspace.reports]]) searched(["report", ...args], 0);
-  assert.match(read(join(run, "report.html")), /ordinary output _REDACTED_.*ordinary-setting/s);
+  assert.match(read(join(run, "report.html")), /ordinary output _REDACTED_.*plain-value/s);
   assert.match(searched(["check", run, "--json"], 2), /ordinary output _REDACTED_/);
   searched(["pack", run], 0);
   const supply = parse(searched(["pack", run, "--trust"], 0))["x-supply"].join("\n");
   for (const needed of [
     "BY_NAME",
     "SET_TOKEN",
+    "PLAN_CIPHER",
     "env.MEMBER_SECRET",
     "apps.0.command.5",
     ".env",
@@ -161,7 +171,7 @@ const SERIES: Readonly<Record<string, readonly [args: readonly string[], exitCod
       "run",
       workspace.plan,
       "--vary",
-      `apps.app.env.token=${MARK}first,${MARK}second`,
+      `apps.app.env.choice=${MARK}first,${MARK}second`,
       "--repeat",
       "1",
       ...SET,

@@ -7,6 +7,7 @@ import { pollUntil } from "../../env/poll.ts";
 import { runCommand } from "../host/exec.ts";
 import { type ExternalFileTarget, memberNames, roleOf } from "../model/plan.ts";
 import { type Action, REVERSALS } from "../model/roles.ts";
+import { redactOutput } from "../secrets/known.ts";
 import { type FoundCommands, findCommands } from "../targets/file/commands.ts";
 import { TARGET_FILE } from "../targets/file/kind.ts";
 import { describeTarget } from "../targets/resolve.ts";
@@ -202,7 +203,7 @@ class CommandedCluster extends ExternalCluster implements LaunchedCluster {
       const { message } = error as Error;
       this.#append(member, `${message}\n`);
       // Reports are shared, so they get the cause without the command's arguments.
-      throw new Error(message.replace(command.join(" "), `the ${action} command of ${member}`));
+      throw new Error(redactOutput(message.replace(command.join(" "), `the ${action} command of ${member}`)));
     }
   }
 

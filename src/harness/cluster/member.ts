@@ -6,6 +6,7 @@ import { nodeClock } from "../../env/node/clock.ts";
 import type { ProcessExit } from "../host/managed-process.ts";
 import { type HttpResponse, MemberHttp } from "../host/member-http.ts";
 import { clientSchemeOf } from "../model/security.ts";
+import { redactOutput } from "../secrets/known.ts";
 import { formatFlags } from "../targets/command-line.ts";
 import type { FoundRole } from "../targets/file/programs.ts";
 import type { MemberFlags, Program } from "../targets/target.ts";
@@ -126,8 +127,8 @@ export class Member implements RoleMember, SpareMember {
     return http.request(path, timeoutMs, signal).finally(() => http.close());
   }
 
-  logTail(): Promise<string> {
-    return this.#host.logTail(this.name);
+  async logTail(): Promise<string> {
+    return redactOutput(await this.#host.logTail(this.name));
   }
 
   throwIfExited(): Promise<void> {

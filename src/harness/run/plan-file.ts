@@ -18,7 +18,7 @@ import { refuseUntrustedEnv } from "../plan/member-env.ts";
 import { refuseUntrustedFlags } from "../plan/member-flags.ts";
 import { type PlanOverrides, withOverrides, withThresholds } from "../plan/overrides.ts";
 import { parsePlan, pluginsNamedIn } from "../plan/plan.ts";
-import { refuseRedacted, secretsInSetting } from "../plan/secrets.ts";
+import { refuseRedacted, secretsInSetting, withholdInError, withholdSettings } from "../plan/secrets.ts";
 import { isSet } from "../plan/settings.ts";
 import { noSuchPlan, shippedFile } from "../plan/shipped.ts";
 import { formatTarget, readTarget } from "../plan/target.ts";
@@ -111,16 +111,18 @@ export async function loadPlanText(
       throw new PlanError(`plan ${parsed.name} ${ONLY_COMPARED}`);
     plan = withOverrides(withAppsIn(parsed, folder), overrides, registry, name);
   } catch (error) {
+    if (error instanceof Error) withholdInError(error, readPlanText(text, name).value, set);
     // A plugin's settings schema runs inside the plan's, where it cannot be wrapped.
     if (error instanceof PlanError || registry === BUILT_IN) throw error;
     throw new PluginError(`${name}: a plugin failed while the plan was validated: ${messageOf(error)}`);
   }
+  addSecretsOfPlan(plan);
+  withholdSettings(set);
   if (!trust) refuseUntrustedSources({ plan, registry }, overrides, source);
   if (!trust) refuseUntrustedApps(plan, source);
   if (trust && plan.apps !== undefined) unpackFiles(text, name, folder);
   if (!trust) refuseUntrustedEnv(plan, source);
   if (!trust) refuseUntrustedFlags(plan, source);
-  addSecretsOfPlan(plan);
   refuseRedacted(plan, source);
   const hasDefaultChecks = !isSet(set, "checks") && !listsChecks(readPlanText(text, name).value, { plan, registry });
   if (thresholdFile !== undefined)

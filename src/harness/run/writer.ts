@@ -9,6 +9,7 @@ import type { Verdict } from "../model/verdict.ts";
 import { planText } from "../plan/plan.ts";
 import type { Registry } from "../registry.ts";
 import { type LeaseEvidence, readLeaseEvidence } from "../report/run/lease-evidence.ts";
+import { withholdStoredValues } from "../secrets/known.ts";
 import { writeProfiles } from "../stored/profiles/files.ts";
 import { QuotedSecrets } from "../stored/quoted-secrets.ts";
 import {
@@ -35,6 +36,8 @@ export class RunWriter {
   readonly folder: string;
   readonly #options: WriterOptions;
   readonly #quotedSecrets = new QuotedSecrets();
+  /** Null until it is written. */
+  #plan: Plan | null = null;
   /** Appends an event to the file that survives if faultline is killed. Null before the load and after the verdict. */
   #appendEvent: ((event: RunEvent) => void) | null = null;
 
@@ -45,6 +48,7 @@ export class RunWriter {
 
   /** Throws system errors. */
   writePlan(plan: Plan, registry: Registry): void {
+    this.#plan = plan;
     writePlan(this.folder, plan);
     writePlanText(this.folder, planText(plan, registry));
   }
@@ -87,6 +91,7 @@ export class RunWriter {
         writeErrors.push(error);
       }
       verdict = finished.check();
+      withholdStoredValues(this.#plan as Plan, load.appRecords, verdict);
       progress.end();
       if (writeErrors.length > 0) throw writeErrors[0];
       await this.#quotedSecrets.finish(folder, verdict);

@@ -1,12 +1,23 @@
 /**
- * The secrets that this process has come across. Whatever reads settings adds theirs, and whatever writes an output for
- * sharing calls `redact`. They belong to the process, because a series or an error can quote any plan that it loaded.
+ * The secrets and withheld values that this process has come across. Whatever reads settings adds theirs, and whatever
+ * writes an output for sharing calls `redact`. They belong to the process, because a series or an error can quote any
+ * plan that it loaded.
  */
 import { existsSync } from "node:fs";
 import { isAbsolute } from "node:path";
+import { instanceNames } from "../apps/model/app.ts";
+import type { AppRecord } from "../apps/model/checks.ts";
 import type { Plan } from "../model/plan.ts";
+import type { WithheldPart } from "./allow-list.ts";
 import { secretsIn } from "./find.ts";
-import { DISTINCT_MIN_LENGTH, Redactor } from "./redactor.ts";
+import { Redactor } from "./redactor.ts";
+import { DISTINCT_MIN_LENGTH } from "./spans.ts";
+import { StoredValues } from "./stored-values.ts";
+import { isFileIn, judgedValuesIn, judgedValuesOfSetting } from "./supplied.ts";
+import { isOrdinary, piecesOf } from "./withheld.ts";
+
+/** A finding that has this much of a value, after the same text as in the application's line, quotes that line. */
+const QUOTED_MIN_LENGTH = 4;
 
 const known = new Redactor();
 const added = new Set<string>();
@@ -24,8 +35,9 @@ export function knownSecrets(): readonly string[] {
   return [...added];
 }
 
-/** Adds the secrets that the plan holds or passes by name, and those that its processes inherit. */
+/** Adds the secrets that the plan holds or passes by name, those that its processes inherit, and its withheld values. */
 export function addSecretsOfPlan(plan: Plan): void {
+  withholdInPlan(plan);
   addSecrets(secretsIn(plan));
   addSecrets(
     (plan.apps ?? [])
@@ -39,12 +51,104 @@ export function addSecretsOfPlan(plan: Plan): void {
   );
 }
 
+function withholdInPlan(plan: Plan): void {
+  const { apps = [], target, keys, phases, faults } = plan;
+  const prefixes = apps.flatMap((app) => [app.keys ?? [], app.view?.prefix ?? []].flat());
+  const names = [...apps.flatMap(instanceNames), ...[plan, ...apps, ...phases, ...faults].map(({ name }) => name)];
+  const isKey = (word: string): boolean =>
+    [keys.prefix, ...prefixes].some(
+      (prefix) => word.startsWith(prefix) && /^([a-z]{1,12}(\/[a-z]{1,12}){0,3}\/?)?$/.test(word.slice(prefix.length)),
+    );
+  const isName = (word: string, [list, index]: readonly string[]): boolean => {
+    const app = list === "apps" ? apps[Number(index)] : undefined;
+    return names.includes(word) || isKey(word) || (app !== undefined && isFileIn(app.dir, word));
+  };
+  const places = apps.map(({ dir, files, image, user }) => [dir, files, image, user]);
+  const published = JSON.stringify([names, prefixes, keys.prefix, target, places]);
+  for (const judged of judgedValuesIn({ apps, faults }, [], isName)) known.withheld.add(judged, published);
+}
+
+/** Withholds what the allow-list does not cover in a target file. `published` has the names that reports show. */
+export function withholdIn(settings: unknown, published: string): void {
+  for (const judged of judgedValuesIn(settings)) known.withheld.add(judged, published);
+}
+
+/** Withholds the value of `--set PATH=TEXT`, if need be. Add the plan first, so that the names of its files stay. */
+export function withholdSetting(path: string, text: string): void {
+  if (!known.withheld.allowsSetting(path, text))
+    known.withheld.addQuotation({ before: `${path}=`, value: text, after: "" });
+}
+
+/**
+ * Withholds what the error `message` quotes of a plan that is not valid, and of its settings. The other values are left
+ * alone, because the plan may yet be loaded with other settings, and only then are the names of its files known.
+ */
+export function withholdRefused(
+  written: unknown,
+  settings: readonly { readonly path: string; readonly value: string }[],
+  message: string,
+): void {
+  const judged = [...judgedValuesIn(written)];
+  for (const { path, value } of settings) {
+    if (!path.startsWith("app") || !message.includes(`${path}=`)) continue;
+    // The path may be a misspelling of a variable's.
+    const values = judgedValuesOfSetting(`apps.env.${path.split(".").at(-1)}`, value);
+    judged.push(...values);
+    if (values.some(({ withheld }) => withheld.length > 0))
+      known.withheld.addQuotation({ before: `${path}=`, value, after: "" });
+  }
+  const isQuoted = ({ text }: WithheldPart): boolean => piecesOf(text).some((piece) => message.includes(piece));
+  for (const one of judged) if (one.withheld.some(isQuoted)) known.withheld.add(one);
+}
+
+/** Withholds values that `withheldQuotedIn` has returned in another process. */
+export function withholdQuoted(values: readonly string[]): void {
+  for (const value of values) known.withheld.addDistinctive(value);
+}
+
+/**
+ * Withholds what the texts of a verdict quote of the values that applications have stored, and of withheld words in
+ * their output. The others are not kept, because a series may store millions.
+ */
+export function withholdStoredValues(plan: Plan, records: readonly AppRecord[], verdict: unknown): void {
+  if (records.length === 0) return;
+  const collapsed = (text: string): string => JSON.stringify(text).slice(1, -1).replace(/ +/g, " ");
+  const texts = JSON.stringify(verdict).replace(/ +/g, " ");
+  for (const quotation of storedValuesOf(plan, records).quotations()) {
+    const { before, value } = quotation;
+    if (!texts.includes(collapsed(before + value.slice(0, before === "" ? DISTINCT_MIN_LENGTH : QUOTED_MIN_LENGTH))))
+      continue;
+    known.withheld.addQuotation(quotation);
+    // A finding may cut the line, or collapse its white space.
+    if (value.length >= DISTINCT_MIN_LENGTH && !isOrdinary(value)) known.withheld.addDistinctive(value);
+  }
+}
+
+/** An application's records without the values that it stored. They still need `redact`. */
+export function withoutStoredValues(plan: Plan, records: readonly AppRecord[]): readonly AppRecord[] {
+  return storedValuesOf(plan, records).sharedRecords((text, spans) => known.textWithout(text, spans));
+}
+
+function storedValuesOf({ apps = [] }: Plan, records: readonly AppRecord[]): StoredValues {
+  return new StoredValues(apps, records, (text) => known.withheld.wordSpansIn(text));
+}
+
 /** A copy of a text or of plain data without secrets. Call it before rendering, and never on the input of a check. */
 export function redact<Value>(value: Value): Value {
   return known.data(value);
 }
 
+/** Like `redact`, for a program's output that an error quotes, in which long withheld words are replaced too. */
+export function redactOutput(output: string): string {
+  return known.textWithout(output, known.withheld.wordSpansIn(output));
+}
+
 /** The known secrets, and the pieces of them, that `text` contains. */
 export function secretsQuotedIn(text: string): readonly string[] {
   return known.quotedIn(text);
+}
+
+/** The distinctive withheld values, and the pieces of them, that `text` contains. */
+export function withheldQuotedIn(text: string): readonly string[] {
+  return known.withheld.distinctiveSpansIn(text).map((span) => text.slice(...span));
 }

@@ -1,31 +1,50 @@
 /**
- * A run's redactions.json: the secrets that its evidence quotes. With it, a later `report` or `pack` redacts the value
- * of a variable that it does not have. A secret that nothing printed is not stored.
+ * A run's redactions.json: the secrets and withheld values that its evidence quotes. With it, a later `report` or `pack`
+ * redacts the value of a variable or a target file that it does not have. A secret that nothing printed is not stored.
  */
 
-import { createReadStream, existsSync, readdirSync, readFileSync } from "node:fs";
+import { createHash } from "node:crypto";
+import { createReadStream, existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { parse } from "yaml";
 import { z } from "zod";
+import { readText, TextError } from "../../base/text.ts";
 import { replaceFile } from "../../env/node/replace-file.ts";
-import { addSecrets, addSecretsOfPlan, secretsQuotedIn } from "../secrets/known.ts";
+import { isSystemError } from "../model/exit.ts";
+import { isFileTarget, type Plan } from "../model/plan.ts";
+import {
+  addSecrets,
+  addSecretsOfPlan,
+  secretsQuotedIn,
+  withheldQuotedIn,
+  withholdIn,
+  withholdQuoted,
+  withholdStoredValues,
+} from "../secrets/known.ts";
 import { requireConfined } from "./confined-path.ts";
 import { RunFileError } from "./run-file-error.ts";
-import { RUN_FILES, readPlan } from "./run-files.ts";
+import { hasAppRecords, RUN_FILES, readAppRecords, readPlan, readVerdict } from "./run-files.ts";
 
 /** Reports quote nothing beyond this part of a log. */
 export const LOG_READ_MAX_BYTES: number = 256 * 1024 * 1024;
-const STORED = z.object({ format: z.literal(1), quoted: z.array(z.string()) });
+const TARGET_FILE_MAX_BYTES = 2 ** 20;
+const STORED = z.object({
+  format: z.literal(1),
+  quoted: z.array(z.string()),
+  withheld: z.array(z.string()).optional(),
+});
 
 export class QuotedSecrets {
   readonly #quoted = new Set<string>();
+  readonly #withheld = new Set<string>();
 
   /** Saves a new secret in `output`, which is plain data, at once, because the run may be killed. */
   addOutput(folder: string, output: unknown): void {
-    const before = this.#quoted.size;
+    const before = this.#count;
     this.#search(output);
     try {
-      if (this.#quoted.size > before) this.#save(folder);
+      if (this.#count > before) this.#save(folder);
     } catch {
       // `finish` tries again, and reports the error.
     }
@@ -40,33 +59,64 @@ export class QuotedSecrets {
       const input = createReadStream(join(logs, name), { end: LOG_READ_MAX_BYTES });
       for await (const line of createInterface({ input })) this.#search(line);
     }
-    if (this.#quoted.size > 0) this.#save(folder);
+    if (this.#count > 0) this.#save(folder);
+  }
+
+  get #count(): number {
+    return this.#quoted.size + this.#withheld.size;
   }
 
   #search(value: unknown): void {
-    if (typeof value === "string") for (const secret of secretsQuotedIn(value)) this.#quoted.add(secret);
-    else if (typeof value === "object" && value !== null) for (const field of Object.values(value)) this.#search(field);
+    if (typeof value === "string") {
+      for (const secret of secretsQuotedIn(value)) this.#quoted.add(secret);
+      for (const withheld of withheldQuotedIn(value)) this.#withheld.add(withheld);
+    } else if (typeof value === "object" && value !== null)
+      for (const field of Object.values(value)) this.#search(field);
   }
 
   #save(folder: string): void {
-    const text = JSON.stringify({ format: 1, quoted: [...this.#quoted] });
+    const text = JSON.stringify({ format: 1, quoted: [...this.#quoted], withheld: [...this.#withheld] });
     replaceFile(join(folder, RUN_FILES.redactions), `${text}\n`);
   }
 }
 
 /** Makes the secrets of a run folder known to `redact`. Throws `RunFileError` and system errors. */
 export function addSecretsOfRun(folder: string): void {
-  if (existsSync(join(folder, RUN_FILES.plan))) addSecretsOfPlan(readPlan(folder));
+  if (existsSync(join(folder, RUN_FILES.plan))) {
+    const plan = readPlan(folder);
+    addSecretsOfPlan(plan);
+    withholdInTargetFile(plan);
+    if (hasAppRecords(folder) && existsSync(join(folder, RUN_FILES.verdict)))
+      withholdStoredValues(plan, readAppRecords(folder, plan), readVerdict(folder));
+  }
   addQuotedSecrets(folder);
 }
 
-/** Like `addSecretsOfRun`, for a caller that reads the plan itself. */
-export function addQuotedSecrets(folder: string): void {
+/**
+ * Releases up to 0.9.0 did not store what the logs quote of a target file's commands. The hash keeps someone else's run
+ * folder from naming any other file.
+ */
+function withholdInTargetFile({ target }: Plan): void {
+  if (!isFileTarget(target)) return;
+  try {
+    const stats = statSync(target.source);
+    if (!stats.isFile() || stats.size > TARGET_FILE_MAX_BYTES) return;
+    const text = readText(readFileSync(target.source));
+    if (createHash("sha256").update(text).digest("hex") === target.sha256)
+      withholdIn(parse(text, { merge: true }), JSON.stringify(target));
+  } catch (error) {
+    if (!isSystemError(error) && !(error instanceof TextError)) throw error;
+  }
+}
+
+function addQuotedSecrets(folder: string): void {
   const path = requireConfined(folder, RUN_FILES.redactions);
   if (!existsSync(path)) return;
   const text = readFileSync(path, "utf8");
   try {
-    addSecrets(STORED.parse(JSON.parse(text)).quoted);
+    const { quoted, withheld = [] } = STORED.parse(JSON.parse(text));
+    addSecrets(quoted);
+    withholdQuoted(withheld);
   } catch {
     // A parser's message could quote a secret.
     throw new RunFileError(`${path} is damaged, so the run's secrets cannot be redacted`);

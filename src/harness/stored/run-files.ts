@@ -163,6 +163,10 @@ export function readAppRecords(folder: string, { apps = [] }: Plan): readonly Ap
   return readLines(path, APP_RECORD);
 }
 
+export function hasAppRecords(folder: string): boolean {
+  return existsSync(packedOrPlain(folder, RUN_FILES.apps));
+}
+
 export function readSamples(folder: string): Samples {
   const samples = typedSamples(readJson(folder, RUN_FILES.samples, SAMPLES));
   return { ...samples, command: standardCommand(samples.command) };

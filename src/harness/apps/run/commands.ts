@@ -3,6 +3,7 @@ import { withTimeout } from "../../../base/with-timeout.ts";
 import { pause, pollUntil } from "../../../env/poll.ts";
 import { LaunchError } from "../../cluster/cluster.ts";
 import { formatRoughDuration } from "../../model/format.ts";
+import { redactOutput } from "../../secrets/known.ts";
 import { type CommandResult, displayText, failureText } from "../history/recorder.ts";
 import { instanceNames } from "../model/app.ts";
 import { type Probe, type Ready, recordsOfKind, type Verify } from "../model/checks.ts";
@@ -63,12 +64,12 @@ async function whyNeverReady(context: AppContext, ready: Ready, instance: string
   const { command, withinMs: timeoutMs } = ready;
   if (command !== undefined) {
     const result = await runUntilSuccess(context, { instance, command, timeoutMs, purpose: "ready" }, timeoutMs);
-    return result.code === 0 ? null : `\`ready.command\` ${failureText(result)}`;
+    return result.code === 0 ? null : `\`ready.command\` ${redactOutput(failureText(result))}`;
   }
   if (await pollUntil(() => recorder.isReady(instance), { clock, intervalMs: RETRY_MS, timeoutMs, signal }))
     return null;
   const last = recordsOfKind(recorder.records, "line").findLast((line) => line.instance === instance);
-  return `no line matched \`ready.line\`${last === undefined ? "" : `; the last was "${last.text}"`}`;
+  return `no line matched \`ready.line\`${last === undefined ? "" : `; the last was "${redactOutput(last.text)}"`}`;
 }
 
 /** Probes each instance, one probe at a time, until `stopped` aborts, and then once more to see its final state. */

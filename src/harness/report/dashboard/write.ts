@@ -1,10 +1,14 @@
 /** Writes the trend dashboard of a reports folder. */
 
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
+import { isSystemError } from "../../model/exit.ts";
+import type { SuiteRun } from "../../model/suite-run.ts";
 import { redact } from "../../secrets/known.ts";
 import { findConfined } from "../../stored/confined-path.ts";
+import { addSecretsOfRun } from "../../stored/quoted-secrets.ts";
 import { DASHBOARD_FILE } from "../../stored/reports-folder.ts";
+import { RunFileError } from "../../stored/run-file-error.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE, skippedLinesText } from "../../stored/suite-history.ts";
 import { findOtherRuns, otherRunsList } from "./other-runs.ts";
 import { dashboardPage } from "./page.ts";
@@ -14,7 +18,9 @@ const SUITE_RUNS_MAX = 800;
 
 /** Writes index.html from the suite history and the runs in `reportsDir`. Returns its path. Throws system errors. */
 export function writeDashboard(reportsDir: string): string {
-  const history = redact(readSuiteHistory(reportsDir));
+  const stored = readSuiteHistory(reportsDir);
+  for (const suiteRun of stored.suiteRuns.slice(-SUITE_RUNS_MAX)) addSecretsOfFailures(reportsDir, suiteRun);
+  const history = redact(stored);
   const suiteRuns = history.suiteRuns.slice(-SUITE_RUNS_MAX);
   const attempts = suiteRuns.flatMap(({ runs }) =>
     runs.flatMap((run) => [run, ...(run.superseded ?? []), ...(run.previous?.runs ?? [])]),
@@ -39,4 +45,17 @@ export function writeDashboard(reportsDir: string): string {
     dashboardPage({ folder: reportsDir, suiteRuns, history: history.suiteRuns, missing, others }, links),
   );
   return path;
+}
+
+/** The release that wrote a history may have withheld less of what a failure quotes than this one does. */
+function addSecretsOfFailures(reportsDir: string, { runs }: SuiteRun): void {
+  for (const { outcome, report } of runs) {
+    const folder = outcome === "passed" || report === null ? null : findConfined(reportsDir, dirname(report), "folder");
+    try {
+      if (folder !== null) addSecretsOfRun(folder);
+    } catch (error) {
+      // The history is meant for sharing as it is, so a damaged run folder must not cost the dashboard.
+      if (!(error instanceof RunFileError) && !isSystemError(error)) throw error;
+    }
+  }
 }

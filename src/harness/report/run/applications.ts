@@ -253,7 +253,7 @@ function recordText(record: AppRecord): string {
     case "released":
       return record.text;
     case "key":
-      return `${record.value === null ? `delete ${record.key}` : `put ${record.key} = ${record.value}`} (revision ${record.revision})`;
+      return `${record.value === null ? "delete" : "put"} ${record.key}${record.value ? ` = ${record.value}` : ""} (revision ${record.revision})`;
     case "exited":
       return `${exitText(record)}${record.planned ? " (by a fault)" : ""}`;
     case "lease-revoked":

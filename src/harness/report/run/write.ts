@@ -3,7 +3,7 @@
 import { join } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
 import type { Verdict } from "../../model/verdict.ts";
-import { redact } from "../../secrets/known.ts";
+import { redact, withoutStoredValues } from "../../secrets/known.ts";
 import { addSecretsOfRun } from "../../stored/quoted-secrets.ts";
 import { readRun } from "../../stored/read-run.ts";
 import { RUN_FILES, readAppRecords, readOptionalServer, readVerdict } from "../../stored/run-files.ts";
@@ -20,9 +20,10 @@ import { readPhaseProfiles } from "./server/profiles.ts";
 export async function writeReport(folder: string, leases?: LeaseEvidence | null): Promise<string> {
   const stored = readRun(folder);
   const { plan } = stored;
+  addSecretsOfRun(folder);
   const run = {
     ...stored,
-    appRecords: readAppRecords(folder, plan),
+    appRecords: withoutStoredValues(plan, readAppRecords(folder, plan)),
     ...readOptionalServer(folder),
     verdict: readVerdict(folder),
     leases: leases === undefined ? await readLeaseEvidence(folder) : leases,
@@ -32,7 +33,6 @@ export async function writeReport(folder: string, leases?: LeaseEvidence | null)
   const members = run.server?.members ?? [...started].map((member) => ({ member }));
   const profiles = readPhaseProfiles(folder, run.plan.phases, { members });
   const entryLanes = await readEntryLanes(folder, plan, run.verdict, run.samples.durationNs);
-  addSecretsOfRun(folder);
   replaceFile(path, page(redact({ ...run, entryLanes, profiles, incidents: await readIncidents(folder, run) })));
   return path;
 }

@@ -20,7 +20,7 @@ import { refuseImpossible, whyImpossible } from "../../run/launch/possible.ts";
 import { writePack } from "../../run/pack/file.ts";
 import { keepShrunkRun } from "../../run/pack/shrunk-run.ts";
 import { buildRepeatedSource } from "../../run/tested-source.ts";
-import { addQuotedSecrets } from "../../stored/quoted-secrets.ts";
+import { addSecretsOfRun } from "../../stored/quoted-secrets.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
 import { Controls, isOfVerify } from "../trials/controls.ts";
 import { chooseFollowed, type Followed, hasFollowed, isFollowedLimit, nameOf, narrowedTo } from "../trials/followed.ts";
@@ -73,7 +73,7 @@ interface RunRequest extends Omit<ShrinkRequest, "failure"> {
 export async function shrinkRun(request: RunRequest, trials: TrialRunner): Promise<ShrinkResult | null> {
   const { source, plan, wanted } = request;
   const { series, options } = trials;
-  addQuotedSecrets(source);
+  addSecretsOfRun(source);
   refuseImpossible({ plan, registry: options.registry });
   const recorded = recordedTrial(source);
   const chosen = chooseFollowed(source, recorded, plan, wanted);

@@ -1,5 +1,6 @@
 /** Parses and validates the text of a target file. */
 
+import { resolve } from "node:path";
 import type { z } from "zod";
 import { plural } from "../../model/format.ts";
 import { OPERATIONS, type OperationClass } from "../../model/operations.ts";
@@ -14,7 +15,7 @@ import { isFields, jsonSchemaOf } from "../../plan/json-schema.ts";
 import { withoutExtensions } from "../../plan/plan.ts";
 import { readPlanText, type ValidationError } from "../../plan/text.ts";
 import { secretsIn } from "../../secrets/find.ts";
-import { addSecrets } from "../../secrets/known.ts";
+import { addSecrets, withholdIn } from "../../secrets/known.ts";
 import { normalizedEndpoint, whyNotEndpoint } from "../endpoints.ts";
 import { placeholdersIn, SECURITY_PLACEHOLDERS } from "./placeholders.ts";
 import { type CommandTemplate, type RoleDescription, type TargetDescription, targetFileSchema } from "./schema.ts";
@@ -30,6 +31,7 @@ const MEMBER_PLACEHOLDERS = ["name", "index", "host", "others", "dir"];
 export function parseTargetFile(text: string, file: string): TargetDescription {
   const written = readPlanText(text, file, "target file");
   addSecrets(secretsIn(written.value));
+  withholdIn(written.value, namesIn(written.value, file));
   refuseOtherKind(written.value, file, "target file");
   const parsed = parseLeniently(targetFileSchema, withoutExtensions(written.value), written.source);
   if (!parsed.success)
@@ -41,6 +43,13 @@ export function parseTargetFile(text: string, file: string): TargetDescription {
   ];
   if (errors.length > 0) throw written.toError(errors);
   return parsed.data;
+}
+
+/** What reports show of a target file, which need not be valid, although its commands may have the same words. */
+function namesIn(written: unknown, file: string): string {
+  const { name, version, members, roles } = isFields(written) ? written : {};
+  const ofRoles = [roles].flat().map((role) => (isFields(role) ? [role["name"], role["image"], role["user"]] : []));
+  return JSON.stringify([resolve(file), name, version, members, ofRoles]);
 }
 
 /** What plans and faults need to know of each role. */

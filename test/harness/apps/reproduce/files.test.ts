@@ -124,7 +124,7 @@ phases: [{ name: p, duration: 1s }]
   assert.deepEqual([pack["x-included"], pack["x-files"]], [["token.js"], { "token.js": program }]);
   assert.deepEqual(pack["x-supply"], [
     "the variable DB_PASSWORD",
-    "the secret in apps.0.command.2",
+    "the value of apps.0.command.2",
     ".env.local, which is a .env file",
     "pw, which holds credentials",
     "settings, which is a .env file",

@@ -9,6 +9,7 @@ import { clip, formatCount, formatDuration, formatShare, plural } from "../../..
 import { type BugMatch, issueUrl, matchText } from "../../../model/known-bug.ts";
 import { evidenceOf, type Outcome } from "../../../model/outcome.ts";
 import { planText } from "../../../plan/plan.ts";
+import { sharedPlan } from "../../../plan/secrets.ts";
 import { WAIVERS } from "../../../policy/waivers.ts";
 import type { Registry } from "../../../registry.ts";
 import { type Html, hrefOf, html } from "../../../report/document/html.ts";
@@ -140,7 +141,7 @@ function runLink({ folder, plan }: TrialRecord): Html {
 function planDetails({ shrunk, first }: CauseGroup, registry: Registry): Html {
   const { plan } = shrunk ?? first;
   const text = clip(
-    planText(plan, registry, { comment: "Found by a hunt.", seeded: shrunk === null }),
+    sharedPlan(planText(plan, registry, { comment: "Found by a hunt.", seeded: shrunk === null })).text,
     PLAN_MAX_LENGTH,
   );
   const size = `${plural(plan.members, "member")} and ${plural(plan.faults.length, "fault")}`;

@@ -1,0 +1,122 @@
+/** Keeps the values that applications have stored out of what is shared, unless a finding needs them. */
+import type { App } from "../apps/model/app.ts";
+import { type AppRecord, recordsOfKind, type ViewDifference } from "../apps/model/checks.ts";
+import { DISTINCT_MIN_LENGTH, isWholeWord, type Span } from "./spans.ts";
+import { isOrdinary, piecesOf, type Quotation } from "./withheld.ts";
+
+const HEAD_LENGTH = 5;
+/** A value is found by its start, because the records cut long values and lines at different places. */
+const START_MAX_LENGTH = 24;
+/** How much of a line on either side of a value identifies that line in a finding. */
+const CONTEXT_LENGTH = 12;
+
+export class StoredValues {
+  readonly #records: readonly AppRecord[];
+  readonly #instances: ReadonlySet<string>;
+  readonly #otherSpansIn: (text: string) => readonly Span[];
+  readonly #isWrittenByRun: (value: string) => boolean;
+  readonly #heads = new Set<string>();
+  readonly #byStart = new Map<string, string>();
+
+  /** `otherSpansIn` finds what else to replace in an application's output. */
+  constructor(apps: readonly App[], records: readonly AppRecord[], otherSpansIn: (text: string) => readonly Span[]) {
+    this.#records = records;
+    this.#otherSpansIn = otherSpansIn;
+    this.#instances = new Set(recordsOfKind(records, "started").map(({ instance }) => instance));
+    const differences = recordsOfKind(records, "compared").flatMap((record) => record.differences);
+    const changes = recordsOfKind(records, "key");
+    const values = new Set([...changes.map(({ value }) => value), ...differences.flatMap(valuesOf)]);
+    const names = new Set([...this.#instances, ...changes.map(({ key }) => key)]);
+    const needed = new Set(this.#cited.filter(needsValues).flatMap(valuesOf));
+    this.#isWrittenByRun = writtenByRun(apps);
+    for (const value of values) {
+      if (value === null || needed.has(value) || this.#isWrittenByRun(value)) continue;
+      for (const piece of piecesOf(value.replace(/…( [\da-f]{16})?$/, ""))) {
+        const isCommon = isOrdinary(piece) && (piece !== value || piece.length < DISTINCT_MIN_LENGTH);
+        // Revisions, tokens and times would match a stored counter by chance.
+        if (isCommon || names.has(piece) || /^\d{1,5}$/.test(piece)) continue;
+        this.#heads.add(piece.slice(0, HEAD_LENGTH));
+        this.#byStart.set(piece.slice(0, START_MAX_LENGTH), piece);
+      }
+    }
+  }
+
+  /** The records for a report: an application's value is empty, unless it names an instance, and its echoes are replaced. */
+  sharedRecords(replace: (text: string, spans: readonly Span[]) => string): readonly AppRecord[] {
+    const shared = (text: string): string => {
+      const spans = this.#spansIn(text);
+      return spans.length === 0 ? text : replace(text, spans);
+    };
+    return this.#records.map((record) => {
+      if (record.kind === "key" && record.value !== null)
+        return this.#instances.has(record.value) || this.#isWrittenByRun(record.value)
+          ? record
+          : { ...record, value: "" };
+      if (record.kind === "verified") return { ...record, output: shared(record.output) };
+      return "text" in record ? { ...record, text: shared(record.text) } : record;
+    });
+  }
+
+  /** The echoes and the unneeded values that a finding may quote, each with the text around it. */
+  *quotations(): Generator<Quotation> {
+    for (const { key, stored, viewed } of this.#cited.filter((difference) => !needsValues(difference))) {
+      const value = JSON.stringify(stored ?? viewed).slice(1, -1);
+      if (!this.#isWrittenByRun(value)) yield { before: `${JSON.stringify(key)} = "`, value, after: '"' };
+    }
+    const printed = this.#records.flatMap((record) => {
+      if (record.kind === "verified") return record.output.split("\n");
+      return "text" in record ? record.text : [];
+    });
+    for (const line of new Set(printed.map((text) => text.trim())))
+      for (const [start, end] of this.#spansIn(line)) {
+        const before = line.slice(Math.max(0, start - CONTEXT_LENGTH), start);
+        yield { before, value: line.slice(start, end), after: start > 0 ? "" : line.slice(end, end + CONTEXT_LENGTH) };
+      }
+  }
+
+  /** The finding of a stale view cites its first difference. */
+  get #cited(): readonly ViewDifference[] {
+    return recordsOfKind(this.#records, "compared").flatMap(({ differences }) => differences.slice(0, 1));
+  }
+
+  #spansIn(text: string): readonly Span[] {
+    const spans = [...this.#otherSpansIn(text)];
+    if (this.#heads.size === 0) return spans;
+    for (let start = 0; start + HEAD_LENGTH <= text.length; start++) {
+      const end = this.#heads.has(text.slice(start, start + HEAD_LENGTH)) ? this.#endOfValueAt(text, start) : null;
+      if (end === null) continue;
+      spans.push([start, end]);
+      start = end - 1;
+    }
+    return spans;
+  }
+
+  #endOfValueAt(text: string, start: number): number | null {
+    for (let length = START_MAX_LENGTH; length >= HEAD_LENGTH; length--) {
+      const value = this.#byStart.get(text.slice(start, start + length));
+      if (value === undefined) continue;
+      let end = start;
+      while (end < text.length && text[end] === value[end - start]) end++;
+      // Another value may have the same start, and the record of a long one lacks its end.
+      if (value.length >= START_MAX_LENGTH) return end + text.slice(end).search(/[\s"']|$/);
+      if (value.length >= DISTINCT_MIN_LENGTH || isWholeWord(text, start, end)) return end;
+    }
+    return text.endsWith("…") && text.length - start <= START_MAX_LENGTH ? text.length - 1 : null;
+  }
+}
+
+function valuesOf({ viewed, stored }: ViewDifference): readonly (string | null)[] {
+  return [viewed, stored];
+}
+
+/** If the view or the store lacks the key, its name is the whole counterexample. */
+function needsValues({ viewed, stored }: ViewDifference): boolean {
+  return viewed !== null && stored !== null;
+}
+
+/** Recognizes the values of `view.writes`, and those of the load, which are numbers padded with dots. */
+function writtenByRun(apps: readonly App[]): (value: string) => boolean {
+  const withoutNumbers = (text: string): string => text.replace(/\{n\}|\d+/g, "0").replace(/0+/g, "0");
+  const templates = new Set(apps.flatMap(({ view }) => view?.writes?.value ?? []).map(withoutNumbers));
+  return (value) => templates.has(withoutNumbers(value)) || /^\d+\.+(…( [\da-f]{16})?)?$/.test(value);
+}

@@ -1,0 +1,157 @@
+/**
+ * The values that the allow-list withholds. Most of them are no secrets, so the ordinary ones among them must not vanish
+ * from every sentence. Each is replaced in its own place in a plan or a command line, and beyond that:
+ *
+ * - one that is distinctive, such as "k7Fq2x" or a phrase, is replaced in every text, as are its distinctive pieces;
+ * - one or two ordinary words, such as "INFO", are replaced beside their name, and if they are long, also in what an
+ *   application printed.
+ */
+import { existsSync } from "node:fs";
+import { isAbsolute } from "node:path";
+import { REDACTED } from "./find.ts";
+import { DISTINCT_MIN_LENGTH, isWholeWord, type Span, spansOf, spellingsOf, withoutSpans } from "./spans.ts";
+import { type JudgedValue, judgedValuesOfSetting } from "./supplied.ts";
+
+const ENTRIES_MAX = 100_000;
+/** A shorter value or piece, such as "v2" or "utf8", would turn up by chance. */
+const PIECE_MIN_LENGTH = 5;
+const ORDINARY_WORD = /^([A-Z]?[a-z]{1,16}|[A-Z]{1,16})$/;
+const VERSION = /^v?\d{1,2}\.\d{1,2}\.\d{1,2}$/;
+/** The options after which an interpreter takes a program's text. */
+const EVALUATES = /^(-[ecp]|--eval)$/;
+/** Few words have five consonants in a row, and most random letters do. */
+const UNPRONOUNCEABLE = /[^aeiouy]{5}/i;
+/** The form of our own identifiers, such as "member-exited", "put.steady.p99" and "exitCode". */
+const OWN_IDENTIFIER = /^[a-z]+([-.][a-z]+|[A-Z][a-z]+)*([-.][np]\d+)?$/;
+/** Matches an application's setting on a command line: its option, its path, and its value in quotes or without. */
+const SETTING =
+  /(?:(--vary)[ =]|-set[ =]|(?='))(?:'(apps[^\s=']*)=((?:[^']|'\\'')*)(?:'|$)|(apps[^\s=']*)=([^\s'"`]+))/dg;
+
+/** A value that is replaced only between two texts. */
+export interface Quotation {
+  readonly before: string;
+  readonly value: string;
+  readonly after: string;
+}
+
+/** Whether the text could be a part of any sentence. */
+export function isOrdinary(text: string): boolean {
+  if (VERSION.test(text)) return true;
+  const words = text.split(/[-_./: ]+/).filter((word) => word !== "");
+  return words.length <= 2 && words.every((word) => ORDINARY_WORD.test(word) && !UNPRONOUNCEABLE.test(word));
+}
+
+/** The value and those of its pieces that a program might print alone, such as the password in a connection string. */
+export function piecesOf(value: string): readonly string[] {
+  const pieces = [/\n/, /["']/, /[\s"']/, /[\s"'`:@=,;&?|\\()[\]{}<>]/, /[^\p{L}\d+_-]/u].flatMap((separator) =>
+    value.split(separator).map((piece) => piece.trim()),
+  );
+  const isOfInterest = (piece: string): boolean => /\p{L}/u.test(piece) && !/^(--|[${])/.test(piece);
+  return [...new Set([value, ...pieces.filter(isOfInterest)])].filter((piece) => piece.length >= PIECE_MIN_LENGTH);
+}
+
+/** The words in a program's strings that may be secrets. The rest of its text is code, and the messages that it prints. */
+function constantsOf(program: string): readonly string[] {
+  const strings = program.match(/"[^"\n]*"|'[^'\n]*'|`[^`]*`/g) ?? [];
+  return strings
+    .flatMap((text) => piecesOf(text.slice(1, -1)))
+    .filter((piece) => !/\s/.test(piece) && !isOrdinary(piece));
+}
+
+export class WithheldValues {
+  /** What is published of each judged value. */
+  readonly #shown = new Map<string, string>();
+  readonly #spellings = new Set<string>();
+  readonly #longWords = new Set<string>();
+  readonly #quotations = new Map<string, Quotation>();
+
+  /** `published` has the names that reports show anyway. Throws `RangeError` beyond `ENTRIES_MAX`. */
+  add({ value, name, withheld }: JudgedValue, published = ""): void {
+    if (value.includes(REDACTED)) return;
+    const spans = withheld.map(({ start, text }): Span => [start, start + text.length]);
+    if (spans.length > 0 || !this.#shown.has(value)) this.#shown.set(value, withoutSpans(value, spans));
+    for (const { text, start } of withheld) {
+      const ownName = /[\w.-]+[= ]["']?$/.exec(value.slice(Math.max(0, start - 100), start))?.[0] ?? "";
+      const names = start > 0 ? [ownName] : ["=", ": ", " ", '="', '":"', '": "'].map((sign) => name + sign);
+      if (start > 0 ? /^-|=/.test(ownName) : name !== "")
+        for (const before of names) this.addQuotation({ before, value: text, after: "" });
+      // Our own outputs name folders of this host, and a path that exists is no password.
+      if (isAbsolute(text) && existsSync(text)) continue;
+      const isProgram = start === 0 && EVALUATES.test(name) && /\w\(.*\)/s.test(text) && /["'`\s]/.test(text);
+      const pieces = isProgram ? [text, ...constantsOf(text)] : piecesOf(text);
+      for (const piece of pieces.filter((each) => !published.includes(each))) {
+        if (!isOrdinary(piece)) this.addDistinctive(piece);
+        else if (piece.length >= DISTINCT_MIN_LENGTH && (piece === text || /^[A-Z][a-z]+$|^[a-z]{13,}$/.test(piece)))
+          this.#longWords.add(piece);
+      }
+    }
+  }
+
+  /** Throws `RangeError` beyond `ENTRIES_MAX`. */
+  addDistinctive(value: string): void {
+    this.#requireRoom();
+    for (const spelling of spellingsOf(value))
+      if (spelling === value || !isOrdinary(spelling)) this.#spellings.add(spelling);
+  }
+
+  /** Throws `RangeError` beyond `ENTRIES_MAX`. */
+  addQuotation(quotation: Quotation): void {
+    this.#requireRoom();
+    if (quotation.value !== "") this.#quotations.set(JSON.stringify(quotation), quotation);
+  }
+
+  /** Whether the value of `--set PATH=TEXT`, or of `--vary` if `isList`, has nothing to withhold. */
+  allowsSetting(path: string, text: string, isList = false): boolean {
+    const isShown = ({ value, withheld }: JudgedValue): boolean =>
+      this.#shown.has(value) ? this.#shown.get(value) === value : withheld.length === 0;
+    return judgedValuesOfSetting(path, text, isList).every(isShown);
+  }
+
+  /** What is published of a command or of a map of variables. Anything else is returned as it is. */
+  shownIn(field: unknown): unknown {
+    const shown = (value: unknown): unknown => (typeof value === "string" ? (this.#shown.get(value) ?? value) : value);
+    if (typeof field !== "object" || field === null || this.#shown.size === 0) return field;
+    if (Array.isArray(field)) return field.map(shown);
+    return Object.fromEntries(Object.entries(field).map(([name, value]) => [name, shown(value)]));
+  }
+
+  /** What is published of a field whose key may be the path of a setting, as in a combination of `--vary`. */
+  shownAt(key: string, field: unknown): unknown {
+    return key.startsWith("apps.") && typeof field === "string" && !this.allowsSetting(key, field) ? REDACTED : field;
+  }
+
+  spansIn(text: string, isIdentifier: boolean): readonly Span[] {
+    const spans = isIdentifier && OWN_IDENTIFIER.test(text) ? [] : this.distinctiveSpansIn(text);
+    for (const { before, value, after } of this.#quotations.values()) {
+      const whole = before + value + after;
+      for (let at = text.indexOf(whole); at >= 0; at = text.indexOf(whole, at + 1)) {
+        const [start, end] = [at + before.length, at + before.length + value.length];
+        if (after !== "" || !/\w/.test(text[end] ?? "")) spans.push([start, end]);
+      }
+    }
+    if (!text.includes("apps")) return spans;
+    // A stored command line may have a setting that its plan no longer shows, so these need not be known.
+    for (const match of text.matchAll(SETTING)) {
+      const group = match[2] === undefined ? 4 : 2;
+      const value = (match[group + 1] as string).replaceAll("'\\''", "'");
+      if (!this.allowsSetting(match[group] as string, value, match[1] !== undefined))
+        spans.push(match.indices?.[group + 1] as Span);
+    }
+    return spans;
+  }
+
+  distinctiveSpansIn(text: string): Span[] {
+    return [...this.#spellings].flatMap((spelling) => spansOf(spelling, text));
+  }
+
+  /** Where a text that an application printed has a withheld word, which stays in all other texts. */
+  wordSpansIn(text: string): readonly Span[] {
+    return [...this.#longWords].flatMap((word) => spansOf(word, text)).filter((span) => isWholeWord(text, ...span));
+  }
+
+  /** To forget a value would be to publish it. */
+  #requireRoom(): void {
+    if (this.#spellings.size + this.#quotations.size >= ENTRIES_MAX)
+      throw new RangeError(`cannot withhold more than ${ENTRIES_MAX} values`);
+  }
+}
