@@ -38,13 +38,14 @@ async function run(
 }
 
 test("the buggy examples are found out from the run's files, and their output stays text", async (t) => {
+  // The markup is assembled, because a report would withhold it as a word of the plan's script.
   const { folder, results } = await run(
     t,
     `
 apps:
   - { name: worker, dir: ${EXAMPLES}, command: [node, worker.mjs], count: 2, keys: worker/, leads: ${LEADS}, stepDown: 0s, outputDelay: 0s } }
   - { name: cache, dir: ${EXAMPLES}, command: [node, cache.mjs], count: 2, view: ${VIEW}, within: 2s } }
-  - { name: rude, command: [sh, -c, "echo '<script>rude</script>'; exit 3"], restart: never, verify: [sh, -c, exit 1] }
+  - { name: rude, command: [sh, -c, "printf '<%s>%s</%s>\\\\n' script rude script; exit 3"], restart: never, verify: [sh, -c, exit 1] }
 ${FAULTS}
 `,
     true,

@@ -78,20 +78,28 @@ test("a pack asks for what it withholds, and reproduces the failure once that is
     assert.ok(report.includes(kept), kept);
 
   const pack = parse(shared(run, "pack.yaml"));
-  assert.deepEqual(pack.apps[0].env, { SOURCE: "_REDACTED_", KIND: "application", NAME: "app-n1", BUG: "on" });
-  const values = { "command.2": script, "env.SOURCE": source, "verify.2": verify[2], "verify.3": verify[3] };
-  assert.deepEqual(pack["x-supply"].slice(0, -1), [
-    ...[...Object.keys(env), "STAGE"].map((name) => `the variable ${name}`),
+  const { KIND, NAME, BUG } = pack.apps[0].env;
+  assert.deepEqual([KIND, NAME, BUG], ["application", "app-n1", "on"]);
+  const variables = { ...env, SOURCE: source, STAGE: "Verify" };
+  const values = { "command.2": script, "verify.2": verify[2], "verify.3": verify[3] };
+  const needed = [
+    ...Object.keys(variables).map((name) => `the variable ${name}`),
     ...Object.keys(values).map((path) => `the value of apps.0.${path}`),
-  ]);
+    "the applications' files, which `pack --trust` includes",
+  ];
+  assert.deepEqual(pack["x-supply"].toSorted(), needed.toSorted());
   const again = ["run", join(run, "pack.yaml"), "--trust"];
-  assert.match(faultline(workspace, again, 64), /replace _REDACTED_ in apps.0.command.2, /);
+  assert.match(faultline(workspace, again, 64), /set WORD, LEVEL, MODE, SOURCE, STAGE in faultline's environment/);
+  assert.match(faultline(workspace, again, 64, variables), /replace _REDACTED_ in apps.0.command.2, /);
   const supplied = Object.entries(values).flatMap(([path, value]) => [
     "--set",
     `apps.0.${path}=${JSON.stringify(value)}`,
   ]);
-  const rerun = faultline(workspace, [...again, ...supplied], 2, { ...env, STAGE: "Verify" });
-  assert.match(rerun, /app-verify: app: `verify` exited with code 1/);
+  const rerun = faultline(workspace, [...again, ...supplied], 2, variables);
+  assert.match(rerun, /FAIL {2}The application failed.*`verify` exited with code 1/s);
+  const repeated = workspace.runs().at(-1) ?? "";
+  assert.match(readFileSync(join(repeated, "plan.json"), "utf8"), /Zq9xsource@tcp\(db\)\/\{name\}/);
+  assert.match(shared(repeated, "report.html"), /INFO using _REDACTED_/);
 });
 
 test("a stored value appears only in a finding that needs it", (t) => {

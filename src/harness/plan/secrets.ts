@@ -1,9 +1,11 @@
 /** The secrets of plans: those in `--set`, a plan's text without them, and the refusal to run that text. */
 import { isDeepStrictEqual } from "node:util";
 import { parseDocument } from "yaml";
+import type { App } from "../apps/model/app.ts";
 import type { Plan } from "../model/plan.ts";
-import { REDACTED, secretsIn } from "../secrets/find.ts";
+import { REDACTED, secretOf, secretsIn } from "../secrets/find.ts";
 import { redact, withholdRefused, withholdSetting } from "../secrets/known.ts";
+import { isOrdinary } from "../secrets/withheld.ts";
 import { PlanError } from "./error.ts";
 import { splitSetting } from "./settings.ts";
 import { readPlanText } from "./text.ts";
@@ -42,9 +44,10 @@ export function withholdInError({ message }: Error, written: unknown, texts: rea
 }
 
 /**
- * A plan's YAML without its secrets and withheld values, and a line for each value that its recipient must supply. Such a
- * variable of an application moves to `passEnv`, so that the plan runs unchanged once the variable is set. One with a
- * placeholder stays in `env`, because only there is that expanded.
+ * A plan's YAML without its secrets and withheld values, and a line for each value that its recipient must supply. Such
+ * a variable of an application moves to `passEnv`, so that the plan runs unchanged once the variable is set. One that
+ * has a placeholder or is an ordinary word stays in `env` for `withSuppliedVariables`, because `passEnv` would neither
+ * expand the placeholder nor spare the word in other sentences.
  */
 export function sharedPlan(text: string): { readonly text: string; readonly supply: readonly string[] } {
   const document = parseDocument(text);
@@ -52,8 +55,9 @@ export function sharedPlan(text: string): { readonly text: string; readonly supp
   const redacted = redact(original);
   const apps = redacted.apps?.map((app, i) => {
     const { env = {}, passEnv = [] } = app;
-    const hasPlaceholder = (name: string): boolean => PLACEHOLDER.test(original.apps?.[i]?.env[name] ?? "");
-    const moved = Object.keys(env).filter((name) => env[name] === REDACTED && !hasPlaceholder(name));
+    const stays = (name: string, value = ""): boolean =>
+      PLACEHOLDER.test(value) || (isOrdinary(value) && secretOf(name, value) === null && !passEnv.includes(name));
+    const moved = withheldVariables(app).filter((name) => !stays(name, original.apps?.[i]?.env[name]));
     if (moved.length === 0 || app.command === undefined) return app;
     const kept = Object.entries(env).filter(([name]) => !moved.includes(name));
     return { ...app, env: Object.fromEntries(kept), passEnv: [...new Set([...passEnv, ...moved])] };
@@ -63,16 +67,40 @@ export function sharedPlan(text: string): { readonly text: string; readonly supp
     if (!isDeepStrictEqual(value, original[key]))
       document.set(key, document.createNode(value, { aliasDuplicateObjects: false }));
   document.commentBefore = redact(document.commentBefore);
-  const variables = new Set(apps?.flatMap(({ passEnv = [] }) => passEnv));
+  const variables = new Set(apps?.flatMap((app) => [...(app.passEnv ?? []), ...withheldVariables(app)]));
   const supply = [
     ...[...variables].map((name) => `the variable ${name}`),
-    ...redactedSettings(shared).map((path) => `the value of ${path}`),
+    ...redactedSettings(
+      withSuppliedVariables(shared, Object.fromEntries([...variables].map((name) => [name, ""]))),
+    ).map((path) => `the value of ${path}`),
   ];
   return { text: document.toString({ lineWidth: 0 }), supply };
 }
 
+/** Takes each variable of an application that was withheld from `environment`, if that has it. */
+export function withSuppliedVariables(plan: Plan, environment: NodeJS.ProcessEnv): Plan {
+  if (plan.apps === undefined) return plan;
+  const apps = plan.apps.map((app) => {
+    const supplied = withheldVariables(app).filter((name) => typeof environment[name] === "string");
+    return {
+      ...app,
+      env: { ...app.env, ...Object.fromEntries(supplied.map((name) => [name, environment[name] as string])) },
+    };
+  });
+  return { ...plan, apps };
+}
+
+function withheldVariables({ env = {} }: Partial<App>): readonly string[] {
+  return Object.keys(env).filter((name) => env[name] === REDACTED);
+}
+
 /** Throws `PlanError` if the plan still has a marker in place of a secret. `source` names the plan in the message. */
 export function refuseRedacted(plan: Plan, source: string): void {
+  const variables = new Set(plan.apps?.flatMap(withheldVariables));
+  if (variables.size > 0)
+    throw new PlanError(
+      `${source} lacks a withheld value: set ${[...variables].join(", ")} in faultline's environment`,
+    );
   const paths = redactedSettings(plan);
   if (paths.length === 0) return;
   throw new PlanError(

@@ -18,7 +18,13 @@ import { refuseUntrustedEnv } from "../plan/member-env.ts";
 import { refuseUntrustedFlags } from "../plan/member-flags.ts";
 import { type PlanOverrides, withOverrides, withThresholds } from "../plan/overrides.ts";
 import { parsePlan, pluginsNamedIn } from "../plan/plan.ts";
-import { refuseRedacted, secretsInSetting, withholdInError, withholdSettings } from "../plan/secrets.ts";
+import {
+  refuseRedacted,
+  secretsInSetting,
+  withholdInError,
+  withholdSettings,
+  withSuppliedVariables,
+} from "../plan/secrets.ts";
 import { isSet } from "../plan/settings.ts";
 import { noSuchPlan, shippedFile } from "../plan/shipped.ts";
 import { formatTarget, readTarget } from "../plan/target.ts";
@@ -116,6 +122,7 @@ export async function loadPlanText(
     if (error instanceof PlanError || registry === BUILT_IN) throw error;
     throw new PluginError(`${name}: a plugin failed while the plan was validated: ${messageOf(error)}`);
   }
+  if (trust) plan = withSuppliedVariables(plan, process.env);
   addSecretsOfPlan(plan);
   withholdSettings(set);
   if (!trust) refuseUntrustedSources({ plan, registry }, overrides, source);

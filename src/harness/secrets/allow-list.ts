@@ -56,7 +56,7 @@ function partsOfWord(word: string, start: number, allows: (text: string) => bool
   if (OPTION.test(name) || (VARIABLE_NAME.test(name) && value !== ""))
     return allows(value) ? [] : [{ text: value, start: start + name.length + 1 }];
   const skipped = /^-[A-Za-z]./.test(word) ? 2 : 0;
-  return skipped > 0 && NUMBER.test(word.slice(skipped)) ? [] : [{ text: word.slice(skipped), start: start + skipped }];
+  return skipped > 0 && isPlain(word.slice(skipped)) ? [] : [{ text: word.slice(skipped), start: start + skipped }];
 }
 
 function isPlain(word: string): boolean {
@@ -89,7 +89,7 @@ function partsOfScript(script: string, isName: IsName): readonly WithheldPart[] 
   return parts.toSorted((a, b) => a.start - b.start);
 }
 
-/** What a script prints is published as its output, so each word of it is judged alone. */
+/** What a script prints is published as its output, so each word of it is screened alone. */
 function partsOfMessage(message: string, start: number, isName: IsName): readonly WithheldPart[] {
   const allows = (word: string): boolean => {
     const bare = word.replace(/(\\n|[.,:;!?])+$/, "").replace(SHELL_VARIABLE, SUPPLIED);

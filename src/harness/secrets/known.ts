@@ -13,7 +13,7 @@ import { secretsIn } from "./find.ts";
 import { Redactor } from "./redactor.ts";
 import { DISTINCT_MIN_LENGTH } from "./spans.ts";
 import { StoredValues } from "./stored-values.ts";
-import { isFileIn, judgedValuesIn, judgedValuesOfSetting } from "./supplied.ts";
+import { isFileIn, screenedValuesIn, screenedValuesOfSetting } from "./supplied.ts";
 import { isOrdinary, piecesOf } from "./withheld.ts";
 
 /** A finding that has this much of a value, after the same text as in the application's line, quotes that line. */
@@ -35,7 +35,9 @@ export function knownSecrets(): readonly string[] {
   return [...added];
 }
 
-/** Adds the secrets that the plan holds or passes by name, those that its processes inherit, and its withheld values. */
+/**
+ * Adds the secrets that the plan holds or passes by name, those that its processes inherit, and its withheld values.
+ */
 export function addSecretsOfPlan(plan: Plan): void {
   withholdInPlan(plan);
   addSecrets(secretsIn(plan));
@@ -65,12 +67,12 @@ function withholdInPlan(plan: Plan): void {
   };
   const places = apps.map(({ dir, files, image, user }) => [dir, files, image, user]);
   const published = JSON.stringify([names, prefixes, keys.prefix, target, places]);
-  for (const judged of judgedValuesIn({ apps, faults }, [], isName)) known.withheld.add(judged, published);
+  for (const screened of screenedValuesIn({ apps, faults }, [], isName)) known.withheld.add(screened, published);
 }
 
 /** Withholds what the allow-list does not cover in a target file. `published` has the names that reports show. */
 export function withholdIn(settings: unknown, published: string): void {
-  for (const judged of judgedValuesIn(settings)) known.withheld.add(judged, published);
+  for (const screened of screenedValuesIn(settings)) known.withheld.add(screened, published);
 }
 
 /** Withholds the value of `--set PATH=TEXT`, if need be. Add the plan first, so that the names of its files stay. */
@@ -88,17 +90,17 @@ export function withholdRefused(
   settings: readonly { readonly path: string; readonly value: string }[],
   message: string,
 ): void {
-  const judged = [...judgedValuesIn(written)];
+  const screened = [...screenedValuesIn(written)];
   for (const { path, value } of settings) {
     if (!path.startsWith("app") || !message.includes(`${path}=`)) continue;
     // The path may be a misspelling of a variable's.
-    const values = judgedValuesOfSetting(`apps.env.${path.split(".").at(-1)}`, value);
-    judged.push(...values);
+    const values = screenedValuesOfSetting(`apps.env.${path.split(".").at(-1)}`, value);
+    screened.push(...values);
     if (values.some(({ withheld }) => withheld.length > 0))
       known.withheld.addQuotation({ before: `${path}=`, value, after: "" });
   }
   const isQuoted = ({ text }: WithheldPart): boolean => piecesOf(text).some((piece) => message.includes(piece));
-  for (const one of judged) if (one.withheld.some(isQuoted)) known.withheld.add(one);
+  for (const one of screened) if (one.withheld.some(isQuoted)) known.withheld.add(one);
 }
 
 /** Withholds values that `withheldQuotedIn` has returned in another process. */

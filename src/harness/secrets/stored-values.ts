@@ -41,7 +41,10 @@ export class StoredValues {
     }
   }
 
-  /** The records for a report: an application's value is empty, unless it names an instance, and its echoes are replaced. */
+  /**
+   * The records for a report: an application's value is empty, unless it names an instance, and its echoes are
+   * replaced.
+   */
   sharedRecords(replace: (text: string, spans: readonly Span[]) => string): readonly AppRecord[] {
     const shared = (text: string): string => {
       const spans = this.#spansIn(text);

@@ -17,7 +17,7 @@ interface Supplied {
   readonly path: readonly string[];
 }
 
-export interface JudgedValue extends Supplied {
+export interface ScreenedValue extends Supplied {
   readonly withheld: readonly WithheldPart[];
 }
 
@@ -51,12 +51,12 @@ function* suppliedIn(settings: unknown, path: readonly string[]): Generator<Supp
   }
 }
 
-/** Judges the variables and commands in `settings`, which are at `path`. `isName` also gets the word's place. */
-export function judgedValuesIn(
+/** Screens the variables and commands in `settings`, which are at `path`. `isName` also gets the word's place. */
+export function screenedValuesIn(
   settings: unknown,
   path: readonly string[] = [],
   isName: (word: string, path: readonly string[]) => boolean = () => false,
-): readonly JudgedValue[] {
+): readonly ScreenedValue[] {
   return [...suppliedIn(settings, path)].map((supplied) => {
     const isKnown: IsName = (word) => Object.hasOwn(OPERATIONS, word) || isName(word, supplied.path);
     const withheld = withheldParts(supplied.value, supplied.position, isKnown);
@@ -84,7 +84,7 @@ function isShipped(value: string): boolean {
 }
 
 /** The values of `--set PATH=TEXT`, or of `--vary` if `isList`. */
-export function judgedValuesOfSetting(path: string, text: string, isList = false): readonly JudgedValue[] {
+export function screenedValuesOfSetting(path: string, text: string, isList = false): readonly ScreenedValue[] {
   const document = parseDocument(isList ? `[${text}]` : text);
   let isPlain = document.errors.length === 0 && !document.comment && !document.commentBefore;
   // YAML would take the end of a password for a comment, and its start for an anchor, an alias or a tag.
@@ -93,7 +93,7 @@ export function judgedValuesOfSetting(path: string, text: string, isList = false
       isPlain &&= !isAlias(node) && !node.anchor && !node.tag && !node.comment && !node.commentBefore;
     },
   });
-  if (!isPlain) return judgedValuesIn(text, ["apps", "env", path.split(".").at(-1) as string]);
+  if (!isPlain) return screenedValuesIn(text, ["apps", "env", path.split(".").at(-1) as string]);
   const values: readonly unknown[] = isList ? document.toJS() : [document.toJS()];
-  return values.flatMap((value) => judgedValuesIn(value, path.split(".")));
+  return values.flatMap((value) => screenedValuesIn(value, path.split(".")));
 }

@@ -1,6 +1,6 @@
 /**
- * The values that the allow-list withholds. Most of them are no secrets, so the ordinary ones among them must not vanish
- * from every sentence. Each is replaced in its own place in a plan or a command line, and beyond that:
+ * The values that the allow-list withholds. Most of them are no secrets, so the ordinary ones among them must not
+ * vanish from every sentence. Each is replaced in its own place in a plan or a command line, and beyond that:
  *
  * - one that is distinctive, such as "k7Fq2x" or a phrase, is replaced in every text, as are its distinctive pieces;
  * - one or two ordinary words, such as "INFO", are replaced beside their name, and if they are long, also in what an
@@ -10,7 +10,7 @@ import { existsSync } from "node:fs";
 import { isAbsolute } from "node:path";
 import { REDACTED } from "./find.ts";
 import { DISTINCT_MIN_LENGTH, isWholeWord, type Span, spansOf, spellingsOf, withoutSpans } from "./spans.ts";
-import { type JudgedValue, judgedValuesOfSetting } from "./supplied.ts";
+import { type ScreenedValue, screenedValuesOfSetting } from "./supplied.ts";
 
 const ENTRIES_MAX = 100_000;
 /** A shorter value or piece, such as "v2" or "utf8", would turn up by chance. */
@@ -50,7 +50,9 @@ export function piecesOf(value: string): readonly string[] {
   return [...new Set([value, ...pieces.filter(isOfInterest)])].filter((piece) => piece.length >= PIECE_MIN_LENGTH);
 }
 
-/** The words in a program's strings that may be secrets. The rest of its text is code, and the messages that it prints. */
+/**
+ * The words in a program's strings that may be secrets. The rest of its text is code, and the messages that it prints.
+ */
 function constantsOf(program: string): readonly string[] {
   const strings = program.match(/"[^"\n]*"|'[^'\n]*'|`[^`]*`/g) ?? [];
   return strings
@@ -59,14 +61,14 @@ function constantsOf(program: string): readonly string[] {
 }
 
 export class WithheldValues {
-  /** What is published of each judged value. */
+  /** What is published of each screened value. */
   readonly #shown = new Map<string, string>();
   readonly #spellings = new Set<string>();
   readonly #longWords = new Set<string>();
   readonly #quotations = new Map<string, Quotation>();
 
   /** `published` has the names that reports show anyway. Throws `RangeError` beyond `ENTRIES_MAX`. */
-  add({ value, name, withheld }: JudgedValue, published = ""): void {
+  add({ value, name, withheld }: ScreenedValue, published = ""): void {
     if (value.includes(REDACTED)) return;
     const spans = withheld.map(({ start, text }): Span => [start, start + text.length]);
     if (spans.length > 0 || !this.#shown.has(value)) this.#shown.set(value, withoutSpans(value, spans));
@@ -102,9 +104,9 @@ export class WithheldValues {
 
   /** Whether the value of `--set PATH=TEXT`, or of `--vary` if `isList`, has nothing to withhold. */
   allowsSetting(path: string, text: string, isList = false): boolean {
-    const isShown = ({ value, withheld }: JudgedValue): boolean =>
+    const isShown = ({ value, withheld }: ScreenedValue): boolean =>
       this.#shown.has(value) ? this.#shown.get(value) === value : withheld.length === 0;
-    return judgedValuesOfSetting(path, text, isList).every(isShown);
+    return screenedValuesOfSetting(path, text, isList).every(isShown);
   }
 
   /** What is published of a command or of a map of variables. Anything else is returned as it is. */

@@ -1,6 +1,7 @@
 /**
- * A run's redactions.json: the secrets and withheld values that its evidence quotes. With it, a later `report` or `pack`
- * redacts the value of a variable or a target file that it does not have. A secret that nothing printed is not stored.
+ * A run's redactions.json: the secrets and withheld values that its evidence quotes. With it, a later `report` or
+ * `pack` redacts the value of a variable or a target file that it does not have. A secret that nothing printed is not
+ * stored.
  */
 
 import { createHash } from "node:crypto";
