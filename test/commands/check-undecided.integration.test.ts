@@ -43,7 +43,7 @@ function check(header: object, requests: readonly (readonly [object, object])[],
   return spawnSync(process.execPath, [FAULTLINE, "check", "-", ...options], { input, encoding: "utf8" });
 }
 
-test("a pass displays how many responses were undecided, and stores its summary without them", async () => {
+test("every output of a pass says how many responses were undecided", async () => {
   const wrongError = [
     put("a", "1", 2),
     [
@@ -73,7 +73,7 @@ test("a pass displays how many responses were undecided, and stores its summary 
   const [{ summary, undecided }] = verdict.checks;
   assert.deepEqual(
     [summary, undecided],
-    ["20,002 operations on 2 keys (1 write of unknown outcome): linearizable.", 1],
+    ["20,002 operations on 2 keys (1 write of unknown outcome): linearizable. 1 response could not be decided.", 1],
   );
   assert.equal(verdict.outcome.notes.at(-1).summary, summary);
 

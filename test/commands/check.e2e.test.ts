@@ -10,6 +10,7 @@ import { gunzipSync } from "node:zlib";
 import { BUILT_IN } from "../../src/harness/registry.ts";
 import { checkHistory } from "../../src/harness/run/evaluate/evaluate.ts";
 import { checkRunFolder } from "../../src/harness/run/layouts.ts";
+import { STALLED_RUN } from "../harness/stored/released-results.ts";
 import { FAULTLINE } from "../support/faultline.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-check-"));
@@ -98,4 +99,22 @@ test("a folder without a history is rejected with the name of the missing file",
   const { status, stderr } = spawnSync(process.execPath, [FAULTLINE, "check", folder], { encoding: "utf8" });
   assert.equal(status, 64);
   assert.match(stderr, /has no history\.jsonl\.gz/);
+});
+
+test("a stalled run of 0.9.0 keeps its result, and its JSON says what the terminal says", () => {
+  const run = join(folder, "stalled");
+  cpSync(STALLED_RUN, run, { recursive: true });
+  const stored = JSON.parse(readFileSync(join(run, "verdict.json"), "utf8"));
+  const check = (option: string) =>
+    spawnSync(process.execPath, [FAULTLINE, "check", run, option], { encoding: "utf8" });
+  const [terminal, json] = [check("--verbose"), check("--json")];
+  assert.deepEqual([terminal.status, json.status], [stored.exitCode, stored.exitCode], terminal.stderr);
+  assert.doesNotMatch(json.stdout, /"shown"|"rewording"|"caveats"/);
+  const { headline, outcome } = JSON.parse(json.stdout);
+  assert.deepEqual(
+    outcome.reasons.map(({ kind, cause, summary }) => [kind, cause, summary]),
+    stored.outcome.reasons.map(({ kind, cause, shown }) => [kind, cause, shown.summary]),
+  );
+  for (const sentence of [headline, ...outcome.reasons.map(({ summary }) => summary)])
+    assert.ok(terminal.stdout.includes(sentence), `${sentence}\n${terminal.stdout}`);
 });

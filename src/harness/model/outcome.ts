@@ -379,8 +379,7 @@ export function headlineOf(outcome: Outcome, ifPassed: string): string {
   const { reasons } = outcome;
   const first = leadingReason(outcome);
   if (first === undefined) return ifPassed;
-  const { summary } = first;
-  return reasons.length === 1 ? summary : `${summary} (and ${reasons.length - 1} more)`;
+  return reasons.length === 1 ? first.summary : `${first.summary} (and ${reasons.length - 1} more)`;
 }
 
 /**

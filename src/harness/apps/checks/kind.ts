@@ -84,7 +84,7 @@ export function appCheck({ requires: [key, has], check, ...labels }: AppCheck): 
       const stepDowns = reports.flatMap((report) => report.stepDowns);
       return {
         ...findings.result(labels, checked, cause ?? "valid", summary),
-        ...(reports.length > 0 ? { summary } : {}),
+        ...(reports.length > 0 && { summary }),
         ...(warnings.length > 0 ? { warnings } : {}),
         ...(stepDowns[0] ? { waived: { by: "step-down", count: stepDowns.length, summary: stepDowns[0] } } : {}),
         ...(situations.length > 0 ? { situations } : {}),

@@ -68,7 +68,7 @@ export function stepOf(rate: number, plan: Plan, { samples, verdict, resources }
     thresholds,
     resources,
     checks,
-    checksReason: problem === undefined ? null : problem.summary,
+    checksReason: problem?.summary ?? null,
     run: samples.run,
   };
 }

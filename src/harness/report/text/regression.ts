@@ -30,10 +30,9 @@ export function regressionHeadline(run: SuiteEntry, metric: string, regression: 
   const { before, after } = regression;
   const levels = `from ${levelText(regression, "before")} to ${levelText(regression, "after")}`;
   const change = `${metricPhrase(metric)} ${after > before ? "rose" : "fell"} ${levels} (${formatChange(after / before)})`;
-  const finding =
-    unmeasuredText(run, metric) === null
-      ? `${doubtText(regression) === "" ? "has" : "may have"} regressed`
-      : "was not measured, so an earlier regression remains unresolved";
+  const finding = hasMeasured(run, metric)
+    ? `${doubtText(regression) === "" ? "has" : "may have"} regressed`
+    : "was not measured, so an earlier regression remains unresolved";
   return `${runSubject(run)} ${finding}: ${change}`;
 }
 
@@ -128,11 +127,8 @@ function buildOf({ run, suiteRun }: MetricPoint): string {
   return testedBuild(run, suiteRun) ?? "an unknown build";
 }
 
-/** Says that `run` has no value of a regressed `metric`, and why if it did not pass. Null if it has one. */
-export function unmeasuredText(run: SuiteEntry, metric: string): string | null {
-  if (run.figures.some(({ name }) => name === metric)) return null;
-  const why = run.outcome === "passed" ? "" : ` (${run.headline})`;
-  return `${runSubject(run)} was not measured${why}`;
+export function hasMeasured({ figures }: SuiteEntry, metric: string): boolean {
+  return figures.some(({ name }) => name === metric);
 }
 
 /** The subject of the warning that metrics were not checked for regressions. */

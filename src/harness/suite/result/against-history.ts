@@ -30,6 +30,7 @@ import {
   acceptanceText,
   dateOf,
   doubtText,
+  hasMeasured,
   inheritanceText,
   levelStartOf,
   levelText,
@@ -38,7 +39,6 @@ import {
   regressionHeadline,
   regressionSize,
   UNCHECKED_SUBJECT,
-  unmeasuredText,
 } from "../../report/text/regression.ts";
 import type { Attempt } from "../attempt.ts";
 import { leftOutLimitWarning, openLimitEvidence } from "./open-limit-evidence.ts";
@@ -242,7 +242,7 @@ function regressionEvidence(
 ): Evidence {
   const doubt = doubtText(regression);
   const onset = `since ${dateOf(regression.first.suiteRun)}, ${onsetText(regression)}`;
-  const measured = unmeasuredText(run, series.metric) === null ? run : regression.latest.run;
+  const measured = hasMeasured(run, series.metric) ? run : regression.latest.run;
   const evidence: Evidence = {
     subject: seriesSubject(series),
     kind: "regression",

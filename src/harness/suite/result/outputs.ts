@@ -69,15 +69,16 @@ export function suiteRunResult(
     answer?.change.status === "INCONCLUSIVE"
       ? alsoWorseText(answer.change, answer.run.comparison?.changes ?? [])
       : null;
+  const headline = answer?.headline ?? suiteRun.headline;
   return {
     name: suite,
     outcome,
-    headline: answer?.headline ?? suiteRun.headline,
+    headline,
     caveats: suiteCaveats(suiteRun),
     // A comparison's headline replaces the one that has the counts.
     countsKnown: answer === null,
     explainsDoubts: leadingRun(suiteRun) !== undefined,
-    json: suiteRun,
+    json: { ...suiteRun, headline },
     exported: exportedOf(suiteRun),
     targets: [...targetsOfSuiteRun(suiteRun), ...replacedTargetsIn(outcome.notes)],
     evidence: answer === null ? evidence : withoutRepeats(evidence, answer),

@@ -86,7 +86,7 @@ test("nights without the comparison warn of its open limit, on its target and fo
   assert.equal(await warningOn(), undefined);
   assert.match(partOf(fake, /<header>.*<\/header>/s), /No unresolved regression/);
   await runPaired(fake, [{ cpu: 1.1 }]);
-  for (let night = 1; night < 29; night++) assert.match(await warningOn(), /request\.steady\.cpu .* stays open/);
+  for (let night = 1; night < 29; night++) assert.match(await warningOn(), /CPU per request .* stays open/);
   assert.match(partOf(fake, /<header>.*<\/header>/s), /stays open/);
   assert.doesNotMatch(partOf(fake, /<header>.*<\/header>/s), /No unresolved regression/);
   assert.equal(await warningOn("ts"), undefined);

@@ -37,7 +37,7 @@ test("a difference fails after three pairs, and the result has both builds' valu
   const suiteRun = await fake.run(SUITE, (run) => (run.endsWith("ts") ? SLOW : GOOD));
   const [{ headline, previous }] = suiteRun.runs;
   assert.equal(suiteRun.exitCode, 1);
-  assert.match(headline, /in 3 of 3 runs: put@others.cut.outage is 7.00 s \(2.50 s on etcd\)$/);
+  assert.match(headline, /in 3 of 3 runs: put outage through the others in cut is 7.00 s \(2.50 s on etcd\)$/);
   const metric = { name: "put@others.cut.outage", value: 7e9, previous: 2.5e9, limit: 5.85e9 };
   assert.deepEqual(
     previous.pairs.map(([first]) => first),

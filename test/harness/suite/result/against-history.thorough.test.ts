@@ -66,7 +66,7 @@ test("a fivefold regression fails once it is confirmed, names its size and build
   assert.deepEqual(exitCodes(slow), [0, 0, 1, 1, 1]);
   const confirmed = slow[2] as DecidedSuiteRun;
   const sentence =
-    "Regression in put.steady.p99 of steady on ts: 5.00 times (5.00 ms to 25.0 ms) since 2026-01-07, between 1.0 (aaaaaaa) and 1.0 (bbbbbbb)";
+    "steady on ts has regressed: p99 put latency in steady rose from 5.00 ms to 25.0 ms (5.00 times) since 2026-01-07, between 1.0 (aaaaaaa) and 1.0 (bbbbbbb)";
   assert.ok(
     terminalText(suiteRunResult(confirmed, ""), { quiet: true })
       .split("\n")[0]
@@ -147,7 +147,10 @@ test("an unresolved regression persists across a change of host until it is acce
   const results = await runEach(fake, FAILING, [25, 25, 25, 25]);
   assert.deepEqual(exitCodes(results), [3, 3, 3, 3], "also once the new host has a baseline");
   const last = results.at(-1) as DecidedSuiteRun;
-  assert.match(last.headline, /^Regression .* since 2026-01-07, .* open on another kind of host \(a retired CPU, /);
+  assert.match(
+    last.headline,
+    / may have regressed: .* since 2026-01-07, .* open on another kind of host \(a retired CPU, /,
+  );
   assert.deepEqual(exitCodes(await runEach(fake, `${FAILING}${accepting(last)}`, [25])), [0]);
 });
 
@@ -184,7 +187,7 @@ test("records without usableCores continue under the first limit that was record
 test("a step after four nights fails once enough nights have followed it", async (t) => {
   const results = await runEach(fakeSuiteRunner(t), FAILING, EARLY_STEP);
   assert.deepEqual(exitCodes(results), [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1]);
-  assert.match(results[10]?.headline ?? "", /\(1\.86 ms to 2\.93 ms\) since 2026-01-05/);
+  assert.match(results[10]?.headline ?? "", /from 1\.86 ms to 2\.93 ms \(\+57 %\) since 2026-01-05/);
 });
 
 test("a far value is a warning until the metric comes back, and several share one", async (t) => {
@@ -334,7 +337,7 @@ test("an edit does not hide an unresolved regression, which ends when it is acce
   await runEach(fake, await atRate(100, FAILING), [...GOOD, 25, 25, 25]);
   const [edited] = (await runEach(fake, await atRate(900, FAILING), [5])) as [DecidedSuiteRun];
   assert.equal(edited.exitCode, 3);
-  assert.match(edited.headline, /^Regression .* since 2026-01-07, .*; it was open when the plan changed/);
+  assert.match(edited.headline, / may have regressed: .* since 2026-01-07, .*; it was open when the plan changed/);
   assert.deepEqual(exitCodes(await runEach(fake, await atRate(900, `${FAILING}${accepting(edited)}`), [5])), [0]);
   assert.deepEqual(exitCodes(await runEach(fake, await atRate(100, FAILING), [25, 5])), [1, 0]);
   assert.deepEqual(exitCodes(await runEach(fake, await atRate(900, FAILING), [5])), [0]);
@@ -371,7 +374,7 @@ test("a metric keeps its baseline and chart across the change of its name, and a
     }));
   for (let i = 0; i < 6; i++) await runWith("put.steady.unanswered", 0);
   for (let i = 0; i < 2; i++) await runWith("put.steady.errors", 0.04);
-  assert.match((await runWith("put.steady.errors", 0.04)).headline, /^Regression .* \(at most 0\.1 % to 4 %\)/);
+  assert.match((await runWith("put.steady.errors", 0.04)).headline, / has regressed: .* from at most 0\.1 % to 4 % /);
   const page = readFileSync(join(fake.reports, "index.html"), "utf8");
   assert.deepEqual(page.match(/(?<=id="chart-\d+"><figcaption><h3>)[^<]+/g), ["Put error rate in steady"]);
 });
@@ -424,7 +427,10 @@ test("a corrected measure starts a new series, which is no regression and closes
   assert.deepEqual(exitCodes(healthy), [0, 0, 0]);
   assert.match(JSON.stringify(healthy[0]?.outcome.notes), /definition changed .* starts a new series/);
   const regressed = await afterCorrection([...GOOD, 1, 1, 1]);
-  assert.match(regressed[2]?.headline ?? "", /Regression in .* it was open when the method of measurement changed/);
+  assert.match(
+    regressed[2]?.headline ?? "",
+    / may have regressed: .* it was open when the method of measurement changed/,
+  );
 });
 
 test("the throughput of a phase in slices keeps its series, because its values have not changed", async () => {
@@ -456,7 +462,7 @@ test("a job that builds into a new folder each night finds a regression, and kee
   const results = await runNights(FAILING, [...GOOD.map((ms) => ms / 3), 9, 9, 9]);
   assert.deepEqual(exitCodes(results), [0, 0, 0, 0, 0, 0, 0, 0, 1]);
   const confirmed = results.at(-1) as DecidedSuiteRun;
-  assert.match(confirmed.headline, /of steady on etcd=b\/9: .* between etcd=b\/6 and etcd=b\/7/);
+  assert.match(confirmed.headline, /^steady on etcd=b\/9 has regressed: .* between etcd=b\/6 and etcd=b\/7/);
   assert.match(terminalText(suiteRunResult(confirmed, "")), /etcd=b\/9 continues the series of etcd=b\/8,/);
   assert.deepEqual(confirmed.outcome.notes.filter(isActionable), []);
   const dashboard = readFileSync(join(fake.reports, "index.html"), "utf8");
@@ -504,7 +510,10 @@ test("a regression in rotating folders outlasts a missing build and a repeat of 
     headline: "no such program",
   }));
   assert.equal(missing.exitCode, 1);
-  assert.match(missing.headline, /^steady on \S+missing\S+ was not measured \(no such program\), .*builds\/2\//);
+  assert.match(
+    missing.headline,
+    /^steady on \S+missing\S+ was not measured, so an earlier regression remains unresolved: /,
+  );
   assert.doesNotMatch(terminalText(suiteRunResult(missing, "")), /1 more|continues the series/);
   assert.match(dashboard(), /was not measured, so an earlier regression remains unresolved/);
 

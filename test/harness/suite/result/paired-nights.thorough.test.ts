@@ -158,10 +158,7 @@ test("a merge keeps the changes, and an unresolved regression fails it although 
     const results = shards.map((suiteRun, i) => ({ folder: `dir${i}`, suiteRun, unfinished: null }));
     return mergeShards(results, { name: "merged", now: new Date(first.startedAt), maxAgeMs: 1000, history });
   };
-  assert.match(
-    merge(first.digest).headline,
-    /^Regression in request\.steady\.cpu of .* stays open, because .* undecided/,
-  );
+  assert.match(merge(first.digest).headline, /^Regression in CPU per request .* stays open, because .* undecided/);
   assert.equal(merge(first.digest).runs[0].comparison.changes[0].status, "INCONCLUSIVE");
   assert.equal(merge("another").runs[0].comparison, undefined);
 });

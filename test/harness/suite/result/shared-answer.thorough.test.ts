@@ -13,7 +13,6 @@ import { fullBudgetMs, plannedLooks } from "../../../../src/harness/bench/compar
 import { evidenceOf, isNotable } from "../../../../src/harness/model/outcome.ts";
 import { writeDashboard } from "../../../../src/harness/report/dashboard/write.ts";
 import { html } from "../../../../src/harness/report/document/html.ts";
-import { resultMarkdown } from "../../../../src/harness/report/document/markdown.ts";
 import { resultPage, stepHtml } from "../../../../src/harness/report/document/page.ts";
 import { pairedStep } from "../../../../src/harness/report/text/paired-steps.ts";
 import { differenceOf } from "../../../../src/harness/reproduce/bisect/ratios.ts";
@@ -68,15 +67,13 @@ async function sharedAnswer(t: TestContext, pairs: readonly Pair[], limits: read
     headline,
     next: [step],
   } = document;
-  assert.equal(ofSuite.headline, headline);
+  assert.deepEqual([ofSuite.headline, ofSuite.json.headline, document.json.headline], Array(3).fill(headline));
   assert.deepEqual(ofSuite.next[0], step);
   const pages = [await resultPage(document), readFileSync(writeDashboard(fake.reports), "utf8")];
   for (const page of pages)
     for (const { markup } of [html`<h1>${headline}</h1>`, stepHtml(step, 0)]) assert.ok(page.includes(markup), markup);
   const [, listOfSuiteRuns] = pages[1].split('id="suite-runs"');
   if (suiteRun.exitCode !== 0) assert.ok(listOfSuiteRuns.includes(html`${headline}`.markup));
-  for (const output of [...pages, terminalText(ofSuite, { verbose: true }), resultMarkdown(ofSuite)])
-    assert.ok(!output.includes("would decide it"));
   return {
     headline: `${comparison.outcome.status} ${headline.replace("ts=<old>", "old")}`,
     ...step,

@@ -39,7 +39,7 @@ export function huntDocument(result: TargetHuntResult, outcome: Outcome, setup: 
   const doubts = failing ? [] : others.filter(({ kind }) => kind === "inconclusive").slice(0, HEAD_FINDINGS_MAX);
   const followed = outcome.status === "PASS" ? groups[0] : failing;
   const remarks: readonly Text[] = [
-    ...doubts.map((doubt) => qualifiedSummary(doubt)),
+    ...doubts.map(qualifiedSummary),
     ...stallTexts(result),
     { text: tallyText(result, seed), style: "soft" },
     ...(result.fileKills === undefined ? [] : [sweepText(result.fileKills)]),

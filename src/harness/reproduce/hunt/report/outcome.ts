@@ -165,7 +165,7 @@ function reproductionOf(group: FailureGroup | CauseGroup, { detailsOf }: HuntFac
   return [...detailsOf(group), `after    ${formatDuration(group.foundAfterMs * 1e6)}`];
 }
 
-/** What `hunt --json` prints. Its released fields hold names; a kind's `cause` is its failure as a value. */
+/** What `hunt --json` prints. A kind's `failure` is the name of its failure, and its `cause` is that as a value. */
 export function huntJson({ runs: _runs, drawnOnce: _drawnOnce, ...result }: HuntResult): object {
   const groups = result.groups.map((group) => ({
     ...group,
