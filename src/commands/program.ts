@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { Command, CommanderError } from "commander";
 import { openFilesText } from "../harness/host/open-files.ts";
 import { faultlineVersion, PACKAGE_FOLDER } from "../harness/host/package.ts";
-import { type ErrorFacts, EXIT, factsOfError } from "../harness/model/exit.ts";
+import { EXIT } from "../harness/model/exit.ts";
 import { NEWEST_ETCD } from "../harness/model/newest-etcd.ts";
 import { bugText, uncaughtFailure } from "./bug-text.ts";
 import type { Command as DefinedCommand } from "./shared/command.ts";
@@ -229,7 +229,7 @@ export async function runProgram(argv: readonly string[]): Promise<number> {
     const known = isCommanderError ? EXIT.usage : exitCodeOf(error);
     const message = redact(known === null ? bugText(error, argv) : (error as Error).message);
     if (!isCommanderError) console.error(printable(message));
-    publish(known ?? EXIT.bug, isCommanderError ? message.replace(COMMANDER_PREFIX, "") : message, factsOfError(error));
+    publish(known ?? EXIT.bug, isCommanderError ? message.replace(COMMANDER_PREFIX, "") : message, error);
     return known ?? EXIT.bug;
   } finally {
     process.off("uncaughtExceptionMonitor", onUncaught);
@@ -242,15 +242,15 @@ export async function runProgram(argv: readonly string[]): Promise<number> {
 async function errorPublisher(
   program: Command,
   argv: readonly string[],
-): Promise<(exitCode: number, message: string, facts?: ErrorFacts) => void> {
+): Promise<(exitCode: number, message: string, error?: unknown) => void> {
   const hasOutputs = ({ options, commands }: Command): boolean =>
     options.some(({ long }) => long === "--junit") || commands.some(hasOutputs);
   const called = program.commands.find(hasOutputs);
   if (called === undefined) return () => undefined;
   const { outputOptionsIn, publishError } = await import("./shared/outputs.ts");
   const { kindOfExitCode } = await import("../harness/model/outcome.ts");
-  return (exitCode, message, facts) =>
-    publishError(called.name(), kindOfExitCode(exitCode), message, outputOptionsIn(argv), facts);
+  return (exitCode, message, error) =>
+    publishError(called.name(), kindOfExitCode(exitCode), message, outputOptionsIn(argv), error);
 }
 
 /**

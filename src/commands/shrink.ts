@@ -101,14 +101,17 @@ async function shrink(options: Options, line: CommandLine<typeof OPTIONS>): Prom
     };
     const commandWith = (check: string): string => line.repeat({ check });
     const shrunk = await shrinkRun({ source, plan, wanted, runsMax, out, onKept, commandWith }, trials);
-    const exitCode = interruption.by === null ? EXIT.pass : stoppedBy(interruption.by);
+    const { fullDisk } = trials.series;
+    if (fullDisk !== null) context.progress.log(`the disk is full: ${fullDisk}`);
+    const ownCode = fullDisk === null ? EXIT.pass : EXIT.environment;
+    const exitCode = interruption.by === null ? ownCode : stoppedBy(interruption.by);
     if (shrunk === null) return exitCode;
     const { text, supply } = sharedPlan(shrunk.text);
     for (const needed of supply) context.progress.log(`the printed plan needs ${needed}`);
     if (options.json) return { text, json: { ...redact(shrunk), text }, opens: report, exitCode };
     context.progress.end();
     await print(text.trimEnd());
-    const runCommand = commandText(["run", shrunk.file, ...line.words(PLUGIN_OPTIONS)]);
+    const runCommand = commandText(["run", shrunk.file ?? "-", ...line.words(PLUGIN_OPTIONS)]);
     const document = redact(shrinkDocument(plan, shrunk, runCommand, interruption.by));
     // Standard output holds only the plan, so that it can be redirected into a file.
     console.error(`\n${printable(terminalText(document, { width: terminalWidth() }))}`);

@@ -4,7 +4,7 @@ import { accessSync, appendFileSync, constants, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { parseArgs } from "node:util";
 import { makeDirectories } from "../../env/node/directories.ts";
-import type { ErrorFacts } from "../../harness/model/exit.ts";
+import { factsOfError } from "../../harness/model/exit.ts";
 import {
   classified,
   decideOutcome,
@@ -12,6 +12,7 @@ import {
   type EvidenceKind,
   mapEvidence,
   type Outcome,
+  ofPreviousBuild,
   withDetails,
   withEvidence,
 } from "../../harness/model/outcome.ts";
@@ -20,8 +21,9 @@ import { junitOf } from "../../harness/report/ci/junit.ts";
 import { bencherJson, perfdashJson } from "../../harness/report/ci/trackers.ts";
 import { resultMarkdown } from "../../harness/report/document/markdown.ts";
 import { type ResultDocument, withShortTargets } from "../../harness/report/document/result.ts";
+import { failuresBefore } from "../../harness/run/write-error.ts";
 import { redact } from "../../harness/secrets/known.ts";
-import { CommandError } from "./exit.ts";
+import { type CommandError, cannotWrite } from "./exit.ts";
 import { terminalWidth } from "./layout.ts";
 import { openPage } from "./open-page.ts";
 import { type Declared, flagOf, option, section, toggle } from "./option.ts";
@@ -98,12 +100,12 @@ export function publishUnfinished(
     if (file === undefined) continue;
     refuseToReplace(flagOf(key), file, inputs);
     const [error] = isExpendable(file) ? [] : write(file, "", () => accessSync(file, constants.W_OK));
-    if (error !== undefined) throw new CommandError(error);
+    if (error !== undefined) throw error;
     acceptedFiles.add(file);
   }
   const unfinished = summaryOfError(name, "inconclusive", "faultline did not finish");
   const [error] = writeFiles(unfinished, withFiles(options, isExpendable));
-  if (error !== undefined) throw new CommandError(error);
+  if (error !== undefined) throw error;
 }
 
 function withFiles(options: OutputOptions, isKept: (file: string) => boolean): OutputOptions {
@@ -137,7 +139,7 @@ export function outputOptionsIn(argv: readonly string[]): OutputOptions {
  */
 export async function publishResult(document: ResultDocument, options: OutputOptions): Promise<number> {
   const result = redact(document);
-  const errors = writeFiles(result, options);
+  const errors = writeFiles(result, options).map(({ message }) => message);
   const outcome = (): Outcome => withEvidence(result.outcome, errors.map(outputError));
   try {
     await print(
@@ -167,9 +169,9 @@ export function publishError(
   kind: EvidenceKind,
   message: string,
   options: OutputOptions,
-  facts: ErrorFacts = {},
+  error?: unknown,
 ): void {
-  const summary = summaryOfError(name, kind, redact(message), facts);
+  const summary = redact(summaryOfError(name, kind, message, error));
   // In an invalid command line, an output option may have taken a word that was meant as an input.
   const mayReplace = (file: string): boolean => isExpendable(file) || (kind !== "usage" && acceptedFiles.has(file));
   // Ignore write errors here: they would only bury the error that ended the command.
@@ -179,25 +181,29 @@ export function publishError(
   if (options.json) console.log(printable(JSON.stringify({ exitCode: outcome.exitCode, headline, outcome }, null, 2)));
 }
 
-function summaryOfError(name: string, kind: EvidenceKind, message: string, facts: ErrorFacts = {}): ResultDocument {
+function summaryOfError(name: string, kind: EvidenceKind, message: string, error?: unknown): ResultDocument {
+  const facts = factsOfError(error);
+  const failures = failuresBefore(error).map((failure) =>
+    facts.isOfPreviousBuild ? ofPreviousBuild(failure) : failure,
+  );
   const [headline = "", ...details] = message.split("\n");
   const evidence = {
     subject: name,
-    ...classified(kind, "no-result"),
+    ...classified(failures.length > 0 ? "environment" : kind, "no-result"),
     summary: headline,
     details,
     ...facts,
     durationMs: performance.now(),
   };
-  return { name, headline, outcome: decideOutcome([name], [evidence]), json: {}, sections: [] };
+  return { name, headline, outcome: decideOutcome([name], [...failures, evidence]), json: {}, sections: [] };
 }
 
 function outputError(summary: string): Evidence {
   return { subject: "output", kind: "environment", summary };
 }
 
-/** Writes the files that the options name. Returns an error message for each file that could not be written. */
-function writeFiles(summary: ResultDocument, { junit, markdown, bencher, perfdash }: OutputOptions): string[] {
+/** Writes the files that the options name. Returns an error for each file that could not be written. */
+function writeFiles(summary: ResultDocument, { junit, markdown, bencher, perfdash }: OutputOptions): CommandError[] {
   const { exported = [] } = summary;
   return [
     // CI systems follow a test case by its name, so JUnit keeps whole targets.
@@ -215,7 +221,7 @@ function announce(summary: ResultDocument, { github }: OutputOptions): void {
   const file = process.env["GITHUB_STEP_SUMMARY"] ?? "";
   // The job summary is a convenience: losing it does not change the outcome that has just been published.
   if (file !== "")
-    for (const error of write(file, resultMarkdown(summary), appendFileSync)) console.error(printable(error));
+    for (const error of write(file, resultMarkdown(summary), appendFileSync)) console.error(printable(error.message));
 }
 
 function withCommand({ outcome, command }: ResultDocument): Outcome {
@@ -223,12 +229,12 @@ function withCommand({ outcome, command }: ResultDocument): Outcome {
   return mapEvidence(outcome, (one) => withDetails(one, [`repeat: ${command}`]));
 }
 
-function write(file: string, text: string, how: (file: string, text: string) => void = writeFileSync): string[] {
+function write(file: string, text: string, how: (file: string, text: string) => void = writeFileSync): CommandError[] {
   try {
     makeDirectories(dirname(file));
     how(file, text);
     return [];
   } catch (error) {
-    return [`cannot write ${file}: ${(error as Error).message}`];
+    return [cannotWrite(file, error)];
   }
 }

@@ -122,14 +122,14 @@ export async function testConformance(options: ConformanceOptions, context: Seri
     const { result, error } = await series.run(null, () => testTarget(target, watched, context));
     evidence.push(...evidenceOfLogs(target.name, logEvents));
     if (error !== null) {
-      evidence.push(evidenceOfFailure(target.name, error));
+      evidence.push(...evidenceOfFailure(target.name, error));
       continue;
     }
     // If the previous build cannot be tested, it excuses nothing.
     const compared = await series.run(null, () =>
       withPreviousBuild(result, options, context).catch(throwOfPreviousBuild),
     );
-    if (compared.error !== null) evidence.push(evidenceOfFailure("--against", compared.error));
+    if (compared.error !== null) evidence.push(...evidenceOfFailure("--against", compared.error));
     const final = compared.result ?? result;
     // Collect the results one by one, so that an error in the second test does not discard the first result.
     const differentials: DifferentialResult[] = [];
@@ -137,7 +137,7 @@ export async function testConformance(options: ConformanceOptions, context: Seri
       for await (const one of compareResponses(target, watched, context)) differentials.push(one);
     });
     const [differential, extraDifferential] = differentials;
-    if (untested !== null) evidence.push(evidenceOfFailure("--differential", untested));
+    if (untested !== null) evidence.push(...evidenceOfFailure("--differential", untested));
     targets.push({ ...final, ...(differential && { differential }), ...(extraDifferential && { extraDifferential }) });
     evidence.push(...evidenceOfConcessions(target, options.against));
     evidence.push(...evidenceOfTarget(final, options.targets.length > 1));

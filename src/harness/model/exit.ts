@@ -1,7 +1,7 @@
 /** The process exit codes of faultline. */
 import type { StopSignal } from "./events.ts";
 
-/** The exit codes by outcome. Codes 1 and 2 are only returned after a verdict has been written. */
+/** The exit codes by outcome. Codes 1 and 2 are only returned with a verdict. */
 export const EXIT = {
   pass: 0,
   /** A crash, a liveness failure, a failed threshold or a performance regression. */
@@ -39,6 +39,7 @@ export interface ErrorFacts {
   readonly missing?: Prerequisite;
   readonly advice?: string;
   readonly isOfPreviousBuild?: true;
+  readonly isDiskFull?: true;
 }
 
 /** Marks the previous build's errors without wrapping them, because they must keep their class and their message. */
@@ -51,11 +52,13 @@ export function throwOfPreviousBuild(error: unknown): never {
 }
 
 export function factsOfError(error: unknown): ErrorFacts {
-  const owner: ErrorFacts =
-    error instanceof Error && errorsOfPreviousBuild.has(error) ? { isOfPreviousBuild: true } : {};
-  if (!(error instanceof EnvironmentError)) return owner;
+  const common: ErrorFacts = {
+    ...(error instanceof Error && errorsOfPreviousBuild.has(error) && { isOfPreviousBuild: true }),
+    ...(isFullDisk(error) && { isDiskFull: true }),
+  };
+  if (!(error instanceof EnvironmentError)) return common;
   const { missing, advice } = error;
-  return { ...(missing && { missing }), ...(advice && { advice }), ...owner };
+  return { ...(missing && { missing }), ...(advice && { advice }), ...common };
 }
 
 /** Whether a call to the operating system failed. Every command reports that as a problem of the environment. */
@@ -65,7 +68,8 @@ export function isSystemError(error: unknown): error is Error & { readonly sysca
 
 const FULL_DISK_CODES: readonly string[] = ["ENOSPC", "EDQUOT", "EFBIG", "EROFS", "EIO"];
 
-/** Whether a disk accepts no more writes. That is neither bad input nor a bug, wherever it is thrown. */
+/** Whether the error, or its cause, is of a disk that accepts no more writes. That is neither bad input nor a bug. */
 export function isFullDisk(error: unknown): boolean {
-  return isSystemError(error) && FULL_DISK_CODES.includes(error.code ?? "");
+  if (isSystemError(error)) return FULL_DISK_CODES.includes(error.code ?? "");
+  return error instanceof Error && isFullDisk(error.cause);
 }

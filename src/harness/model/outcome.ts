@@ -133,6 +133,8 @@ export type Evidence = Classification & {
   readonly fault?: string;
   /** For an error of the environment: what the host lacks, if a suite can do without it. */
   readonly missing?: Prerequisite;
+  /** For an error of the environment: the disk is full, which also ends the suite that started the command. */
+  readonly isDiskFull?: true;
   /** Set if the evidence is from a cluster that has run only the previous build, or the baseline of a comparison. */
   readonly isOfPreviousBuild?: true;
   /** The issues that a known failure is listed with, or the id of the bug of Go etcd that it matches. */
@@ -361,6 +363,13 @@ export function withDetails(evidence: Evidence, more: readonly string[]): Eviden
 export function interruptEvidence(subject: string | Topic, signal: StopSignal | null): readonly Evidence[] {
   const topic = typeof subject === "string" ? { subject } : subject;
   return signal === null ? [] : [{ ...topic, kind: signal, summary: `Interrupted by ${signal}` }];
+}
+
+/** Evidence that a search has ended early, or none if `message`, the error of its full disk, is null. */
+export function fullDiskEvidence(message: string | null): readonly Evidence[] {
+  if (message === null) return [];
+  const summary = `The search ended because the disk is full: ${message}`;
+  return [{ subject: "output", kind: "environment", summary, isDiskFull: true, advice: "Free space on the disk." }];
 }
 
 /** The reason that people read first. A failure that a stall left undecided precedes the doubts that it may cause. */

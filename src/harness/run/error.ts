@@ -6,14 +6,14 @@ import { PlanError } from "../plan/error.ts";
 import { RunFileError } from "../stored/run-file-error.ts";
 
 /**
- * A one-line reason why a run has no result. `kind` selects the exit code: a consistency violation keeps its code even
- * if the report could not be written.
+ * A one-line reason why a run has no result. `kind` selects the exit code: a failure keeps its code even if the
+ * report could not be written.
  */
 export class RunError extends Error {
   override readonly name = "RunError";
   readonly kind: keyof typeof EXIT | StopSignal;
-  constructor(message: string, kind: RunError["kind"]) {
-    super(message);
+  constructor(message: string, kind: RunError["kind"], options?: ErrorOptions) {
+    super(message, options);
     this.kind = kind;
   }
 }

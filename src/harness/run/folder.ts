@@ -38,6 +38,7 @@ export function makeFolder(reportsDir: string, name: string): string {
       throw new RunError(
         `cannot create ${folder}: ${(error as Error).message}; choose another folder with --out`,
         "environment",
+        { cause: error },
       );
     }
   }

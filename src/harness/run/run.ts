@@ -23,6 +23,8 @@ import { hasProxies } from "../model/proxies.ts";
 import { isBeforeUpgrade } from "../plan/faults.ts";
 import { addSecretsOfPlan } from "../secrets/known.ts";
 import { RUN_FILES } from "../stored/run-files.ts";
+import { DiskWatch, fullDiskError } from "./disk-watch.ts";
+import { exitCodeOfError } from "./error.ts";
 import { environmentOf, measurementsOf, type Recorded } from "./evaluate/samples.ts";
 import { type Precautions, takePrecautions } from "./external/precautions.ts";
 import { checkReportsDir, makeRunFolder } from "./folder.ts";
@@ -41,7 +43,7 @@ import { Profiler, requireProfiledPhase } from "./observe/profiler.ts";
 import type { RunOptions, RunResult } from "./options.ts";
 import { inspectStore, type ProfiledLoad, runProfiledLoad } from "./start.ts";
 import { atTestedCommits } from "./tested-source.ts";
-import { toWriteError } from "./write-error.ts";
+import { failuresBefore, toWriteError, WriteError } from "./write-error.ts";
 import { RunWriter } from "./writer.ts";
 
 /** What the user is told after stopping a run by force. */
@@ -73,10 +75,13 @@ class Run {
   #recording: Recording | null = null;
   /** Null until the folder exists. */
   #writer: RunWriter | null = null;
+  /** Null unless the members run on this host. */
+  #disk: DiskWatch | null = null;
 
   constructor(options: RunOptions) {
     this.#options = options;
     this.#journal = new Journal(options.progress, (event) => {
+      this.#disk?.onEvent(event);
       this.#writer?.storeEvent(event);
       if (this.#decided.signal.aborted || options.trial?.endsAt(event) !== true) return;
       this.#decided.abort();
@@ -87,6 +92,11 @@ class Run {
   async execute(): Promise<RunResult> {
     try {
       return await this.#launchAndConclude();
+    } catch (error) {
+      // The data of a run without a failure is of no use, and a search needs room for its answer.
+      const isUseless = isFullDisk(error) && failuresBefore(error).length === 0 && !this.#options.keep;
+      if (isUseless && this.#folder !== "") this.#removeData();
+      throw error;
     } finally {
       await this.#recording?.close();
       // After a forced stop, members may still be writing.
@@ -109,6 +119,7 @@ class Run {
     this.#folder = join(reportsDir, run);
     const writer = new RunWriter(this.#folder, this.#options);
     this.#writer = writer;
+    if (runtime !== null && inPod === undefined) this.#disk = new DiskWatch(this.#folder);
     const members = `${plural(plan.members, "member")} ${runtime === null ? "of an external cluster" : `of ${runtime.label}`}`;
     progress.log(`${run}: ${runtime === null ? "connecting to" : "launching"} ${members}, seed ${plan.seed}`);
     const asked = { plan, registry, command: this.#options.command(this.#folder) };
@@ -196,6 +207,7 @@ class Run {
       const reason = precautions?.guard?.reason ?? null;
       throw reason !== null && error instanceof LoadError ? new LoadError(reason) : error;
     } finally {
+      this.#disk?.look();
       this.#recording?.endLoad();
       await precautions?.guard?.stop();
     }
@@ -239,12 +251,25 @@ class Run {
     let result: RunResult | undefined;
     try {
       const finished = await this.#recording.finish({ ...this.#recorded(subject), load });
-      result = await writer.conclude(finished, load, this.#journal.events);
+      const writeErrors = this.#disk?.hasCausedCrash ? [this.#disk.error] : finished.writeErrors;
+      result = await writer.conclude({ ...finished, writeErrors }, load, this.#journal.events);
       if (result.verdict.exitCode === EXIT.pass && !this.#options.keep) this.#removeData();
       return result;
     } catch (error) {
-      throw toWriteError(error, this.#folder, result?.verdict ?? null);
+      throw this.#withoutDiskFailures(toWriteError(error, this.#folder, result?.verdict ?? null));
     }
+  }
+
+  /** A FAIL stays one only as far as the disk has not caused it by filling under the members. */
+  #withoutDiskFailures(error: unknown): unknown {
+    const disk = this.#disk;
+    if (disk?.error == null || !(error instanceof WriteError) || error.verdict === null) return error;
+    const reasons = disk.unexplained(failuresBefore(error));
+    if (reasons.length === failuresBefore(error).length) return error;
+    const [first] = reasons;
+    const outcome = { ...error.verdict.outcome, reasons };
+    const verdict = first && { ...error.verdict, outcome, headline: first.summary, thresholds: [] };
+    return toWriteError(disk.error, this.#folder, verdict ?? null);
   }
 
   #removeData(): void {
@@ -282,6 +307,10 @@ class Run {
       if (this.#folder !== "") this.#removeData();
       throwIfInterrupted(interruption, "the load started");
     }
-    return isFullDisk(error) ? toWriteError(error, this.#folder, null) : error;
+    if (isFullDisk(error)) return toWriteError(error, this.#folder, null);
+    // A member that cannot write does not start, and may not even say why.
+    const hasFailedOnHost = this.#disk !== null && exitCodeOfError(error) === EXIT.environment;
+    const cause = hasFailedOnHost ? fullDiskError(this.#folder, (error as Error).message) : null;
+    return cause === null ? error : toWriteError(cause, this.#folder, null);
   }
 }

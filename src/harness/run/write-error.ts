@@ -1,15 +1,37 @@
 /** Reports that a run's files cannot be written, without losing its verdict. */
 
-import { EXIT, isSystemError } from "../model/exit.ts";
+import { isSystemError } from "../model/exit.ts";
+import { type Evidence, isFailure } from "../model/outcome.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { HistoryError } from "../stored/reader.ts";
 import { RunError } from "./error.ts";
 
-/** Converts a file system error, such as a full disk, into a `RunError` that includes the verdict if there is one. */
+/** A run whose files are incomplete. If it has failed, the error has the exit code of that failure. */
+export class WriteError extends RunError {
+  /** Null if the run has none. */
+  readonly verdict: Verdict | null;
+
+  constructor(message: string, verdict: Verdict | null, cause: unknown) {
+    const failures = failuresOfVerdict(verdict);
+    const isViolation = failures.some(({ kind }) => kind === "violation");
+    super(message, isViolation ? "safety" : failures.length > 0 ? "gate" : "environment", { cause });
+    this.verdict = verdict;
+  }
+}
+
+/** Converts a file system error, such as a full disk, into a `WriteError` that includes the verdict if there is one. */
 export function toWriteError(error: unknown, folder: string, verdict: Verdict | null): unknown {
-  if (error instanceof HistoryError) return new RunError(error.message, "environment");
-  if (!isSystemError(error)) return error;
   const known = verdict === null ? "there is no verdict" : `verdict: ${verdict.outcome.status}, ${verdict.headline}`;
-  const text = `cannot write to ${folder}: ${error.message}; ${known}`;
-  return new RunError(text, verdict?.exitCode === EXIT.safety ? "safety" : "environment");
+  if (error instanceof HistoryError) return new WriteError(error.message, verdict, error);
+  if (!isSystemError(error)) return error;
+  return new WriteError(`cannot write to ${folder}: ${error.message}; ${known}`, verdict, error);
+}
+
+/** The failures that a run had found before it ended with `error`. */
+export function failuresBefore(error: unknown): readonly Evidence[] {
+  return error instanceof WriteError ? failuresOfVerdict(error.verdict) : [];
+}
+
+function failuresOfVerdict(verdict: Verdict | null): readonly Evidence[] {
+  return verdict?.outcome.reasons.filter(({ kind }) => isFailure(kind)) ?? [];
 }

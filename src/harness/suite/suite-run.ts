@@ -7,6 +7,7 @@ import { EXIT, isSystemError, SIGNAL_EXITS } from "../model/exit.ts";
 import { type Evidence, interruptEvidence, statusOf } from "../model/outcome.ts";
 import type { HistoryGate, SuiteRun } from "../model/suite-run.ts";
 import { writeDashboard } from "../report/dashboard/write.ts";
+import { noSpaceError } from "../run/disk-watch.ts";
 import { resultOf, Series } from "../run/series/series.ts";
 import { removeConfined, requireConfined } from "../stored/confined-path.ts";
 import { RUN_FILES } from "../stored/run-files.ts";
@@ -166,6 +167,11 @@ export class SuiteRunner {
       if (job === null) break;
       const ended = await this.#run(job);
       if (ended === null) continue;
+      if (ended.evidence.some(({ isDiskFull }) => isDiskFull)) {
+        // Every later run would fail too. Like an interrupted run, this one counts only with its proven failures.
+        this.salvage(ended);
+        throw noSpaceError();
+      }
       const attempt = this.#withSuiteRules(ended);
       const wasStopped = series.isInterrupted || this.#options.wasEvicted?.() === true;
       const kept = wasStopped && wasCutShort(attempt) ? salvaged(attempt) : attempt;
@@ -175,7 +181,7 @@ export class SuiteRunner {
     if (!series.isInterrupted) await this.#probe();
   }
 
-  /** Records the proven failures of a run that `run` is still waiting for, when it is abandoned. */
+  /** Records the proven failures of a run that has no complete result, because it was abandoned or its disk is full. */
   salvage(ended: Attempt): void {
     const kept = salvaged(this.#withSuiteRules(ended));
     if (kept === null) return;

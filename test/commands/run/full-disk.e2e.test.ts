@@ -1,6 +1,8 @@
 /** Tests that a run whose disk fills up loses its files but still reports its verdict. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { after, type TestContext, test } from "node:test";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
@@ -21,29 +23,53 @@ checks: [linearizable]
 `);
 after(() => place.remove());
 
-/** Runs faultline under a file size limit of `kilobytes`, against a member without that limit. Returns its stderr. */
-async function runWithin(context: TestContext, kilobytes: number): Promise<string> {
+/** Runs faultline under a file size limit of `kilobytes`, against a member without that limit. */
+async function runWithin(context: TestContext, kilobytes: number, command = ["run", place.plan], exitCode = 69) {
   const [clientPort] = await freePorts(context, 1);
   const server = new ServerProcess(context, { clientPort: clientPort as number });
   server.start();
   await server.ready();
-  const args = ["run", place.plan, "--out", place.reports, "--target", `endpoints=${server.endpoint}`];
+  const args = [...command, "--out", place.reports, "--target", `endpoints=${server.endpoint}`];
   const limited = ["-c", `ulimit -f ${kilobytes} && exec "$@"`, "bash", process.execPath, FAULTLINE, ...args];
-  const program = spawn("bash", limited, { stdio: ["ignore", "ignore", "pipe"] });
+  const program = spawn("bash", limited, { stdio: ["ignore", "pipe", "pipe"] });
   context.after(() => program.kill("SIGKILL"));
   const ended = new Promise((resolve) => program.on("close", resolve));
-  const stderr = await text(program.stderr);
-  assert.equal(await ended, 69, stderr);
-  return stderr;
+  const [stdout, stderr] = await Promise.all([text(program.stdout), text(program.stderr)]);
+  assert.equal(await ended, exitCode, stderr + stdout);
+  return { stdout, stderr };
 }
 
 test("if the disk fills up during the load, the run continues and reports its verdict", async (t) => {
   // Leave room for the files that are written before the history.
-  const stderr = await runWithin(t, 110);
+  const { stderr } = await runWithin(t, 110);
   assert.match(stderr, /cannot write the history \(EFBIG.*\); the run continues and will be checked from memory/);
   assert.match(stderr, /cannot write to \S+: EFBIG.*; verdict: PASS, All checks passed: linearizable/);
 });
 
 test("if the disk is full from the start, the run fails with a one-line error", async (t) => {
-  assert.match(await runWithin(t, 8), /cannot write to \S+: EFBIG.*; there is no verdict\n$/);
+  assert.match((await runWithin(t, 8)).stderr, /cannot write to \S+: EFBIG.*; there is no verdict\n$/);
+});
+
+const failing = join(place.folder, "failing.yaml");
+writeFileSync(failing, `${readFileSync(place.plan, "utf8")}thresholds: ["put.steady.throughput > 100000/s"]\n`);
+const kindsIn = (stdout: string): string[] => JSON.parse(stdout).outcome.reasons.map(({ kind }) => kind);
+
+test("a missed threshold stays a FAIL if its run cannot be saved", async (t) => {
+  const { stdout } = await runWithin(t, 110, ["run", failing, "--json"], 1);
+  assert.deepEqual(kindsIn(stdout), ["threshold", "environment"]);
+});
+
+test("a series keeps that FAIL, and ends", async (t) => {
+  const { stdout } = await runWithin(t, 110, ["run", failing, "--repeat", "3", "--json"], 1);
+  assert.equal(kindsIn(stdout)[0], "threshold");
+  assert.equal(JSON.parse(stdout).runs.length, 1);
+});
+
+test("a suite keeps that FAIL, and ends so that it can be resumed", async (t) => {
+  const suite = join(place.folder, "suite.yaml");
+  writeFileSync(suite, "name: full\nbudget: 5m\nplans: [failing.yaml, small.yaml]\n");
+  const { stdout } = await runWithin(t, 110, ["suite", suite, "--json"], 1);
+  assert.equal(kindsIn(stdout)[0], "threshold");
+  assert.match(stdout, /the suite could not continue/);
+  assert.equal(existsSync(join(place.reports, "history.jsonl")), false);
 });

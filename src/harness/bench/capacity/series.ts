@@ -27,7 +27,7 @@ export interface Searched extends SearchSubject {
   environment: Environment | null;
 }
 
-/** Resolves when every search has ended, no further step fits into the budget, or a signal has arrived. */
+/** Resolves when every search has ended, no further step fits into the budget, or the series is stopped. */
 export async function searchAll(
   prepared: Prepared,
   run: RunStep,
@@ -52,8 +52,7 @@ export async function searchAll(
     const plan = searched.design.planAt(rate, series.nextSeed());
     const { result, error, tookMs } = await series.run(label, (progress) => run(searched, plan, progress));
     if (error !== null) {
-      const failure = evidenceOfFailure(name, error);
-      if (failure.kind !== context.interruption.by) searched.failures.push(failure);
+      searched.failures.push(...evidenceOfFailure(name, error).filter(({ kind }) => kind !== context.interruption.by));
       continue;
     }
     const step = stepOf(rate, plan, result);

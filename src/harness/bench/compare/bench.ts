@@ -31,6 +31,7 @@ import { waive } from "../../policy/waivers.ts";
 import type { Registry } from "../../registry.ts";
 import { detailedOutcome } from "../../report/ci/run-result.ts";
 import { knownBugLines } from "../../report/run/verdict-head.ts";
+import { DiskWatch } from "../../run/disk-watch.ts";
 import { RunError } from "../../run/error.ts";
 import { checkRecorded } from "../../run/evaluate/evaluate.ts";
 import { samplesOfRun } from "../../run/evaluate/samples.ts";
@@ -104,7 +105,8 @@ export class Bench implements ClusterTarget {
   readonly folder: string;
   readonly via: Runtime;
   readonly plan: Plan;
-  readonly journal: Journal = new Journal(SILENT);
+  readonly journal: Journal = new Journal(SILENT, (event) => this.#disk.onEvent(event));
+  readonly #disk: DiskWatch;
   readonly #options: BenchOptions;
   readonly #isPrevious: boolean;
   readonly #profilerNotes: string[] = [];
@@ -113,10 +115,15 @@ export class Bench implements ClusterTarget {
 
   constructor(folder: string, { runtime, target, isPrevious = false }: BenchBuild, plan: Plan, options: BenchOptions) {
     this.folder = folder;
+    this.#disk = new DiskWatch(folder);
     this.#isPrevious = isPrevious;
     this.via = {
       ...runtime,
-      launch: (...args) => runtime.launch(...args).catch((error: unknown) => this.#rethrow(error)),
+      launch: (...args) =>
+        runtime.launch(...args).catch((error: unknown) => {
+          this.#disk.look(String(error));
+          return this.#rethrow(this.#disk.error === null ? error : toWriteError(this.#disk.error, folder, null));
+        }),
     };
     this.plan = withTarget(plan, target, options.registry);
     this.#options = options;
@@ -157,6 +164,7 @@ export class Bench implements ClusterTarget {
     } catch (error) {
       if (!journal.events.some(({ kind }) => kind === "member-exited")) this.#rethrow(error);
     } finally {
+      this.#disk.look();
       stopComparingIfInterrupted(this.#options);
     }
   }
@@ -171,7 +179,7 @@ export class Bench implements ClusterTarget {
     const durationMs = durationNs / 1e6;
     const logs = [`logs: ${this.#logs}`];
     if (this.#ended === null) {
-      const reasons = eachWithDetails(events.flatMap(crashEvidence), logs);
+      const reasons = eachWithDetails(this.#withoutDiskFailures(events.flatMap(crashEvidence)), logs);
       return { reasons, waived: [], samples: null, capacityPerSecond: 0, durationMs };
     }
     const evaluated = this.#check(this.#ended);
@@ -180,7 +188,8 @@ export class Bench implements ClusterTarget {
     const closed = samplesOfLoop("closed", evaluated);
     const capacityPerSecond = capacityIn(closed);
     const outcome = detailedOutcome(evaluated.verdict, evaluated.samples);
-    const { reasons, waived } = benchEvidence(outcome, events, capacityPerSecond);
+    const { reasons: all, waived } = benchEvidence(outcome, events, capacityPerSecond);
+    const reasons = this.#withoutDiskFailures(all);
     const hasFailed = reasons.some(({ kind }) => isFailure(kind));
     const { details, ...kept } = hasFailed ? await this.#keep(evaluated, runsDir) : { details: logs };
     if (reasons.length === 0) this.#remove(RUN_FILES.logs);
@@ -199,6 +208,14 @@ export class Bench implements ClusterTarget {
       observed: span && { span, events, buckets, server, topology: plan.topology, profiles },
       profilerNotes: this.#profilerNotes,
     };
+  }
+
+  /** Throws `WriteError` if the disk has filled under the members, and explains all that went wrong. */
+  #withoutDiskFailures(reasons: readonly Evidence[]): readonly Evidence[] {
+    if (this.#disk.error === null || reasons.length === 0) return reasons;
+    const unexplained = this.#disk.unexplained(reasons);
+    if (unexplained.length === 0) throw toWriteError(this.#disk.error, this.folder, null);
+    return unexplained;
   }
 
   #rethrow(error: unknown): never {

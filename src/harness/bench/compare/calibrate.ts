@@ -4,6 +4,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { Prng } from "../../../base/prng.ts";
 import { replaceFile } from "../../../env/node/replace-file.ts";
+import { isFullDisk } from "../../model/exit.ts";
 import { statusOf } from "../../model/outcome.ts";
 import type { LaunchedTarget } from "../../model/plan.ts";
 import { RunError } from "../../run/error.ts";
@@ -44,7 +45,9 @@ export async function calibrate(options: CalibrateOptions): Promise<Calibration>
   try {
     await measureRounds(options, folder, rounds);
   } catch (error) {
-    if (interruption.by === null || rounds.length < 2) {
+    // Two rounds are an answer, which is printed even if it cannot be saved.
+    if (isFullDisk(error) && rounds.length >= 2) options.progress.log(`no further round: ${(error as Error).message}`);
+    else if (interruption.by === null || rounds.length < 2) {
       if (interruption.by !== null) rmSync(folder, { recursive: true, force: true });
       throw error;
     }

@@ -15,7 +15,7 @@ import { mergeEvidence, type SeriesRun } from "../../policy/series.ts";
 import { isSurelyWorse } from "../../report/text/paired-headline.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { unlessForced } from "../../run/hooks.ts";
-import { resultOf, Series } from "../../run/series/series.ts";
+import { evidenceOfFailure, resultOf, Series } from "../../run/series/series.ts";
 import { type BenchResult, stopComparingIfInterrupted } from "./bench.ts";
 import type { Build, Comparison, Measured, Pair } from "./comparison.ts";
 import { type ComparisonFindings, conclude, isDecided } from "./conclude.ts";
@@ -142,6 +142,9 @@ class ComparisonRunner {
       const label = `pair ${done + 1} of ${pairsMax}, ${Math.ceil(leftMs / 60_000)} min left`;
       const end = await series.run(label, ({ status }) => this.#pair(builds, load, `pair ${step + 1}`, status));
       if (end.error !== null && series.isInterrupted && done > 0) return;
+      // The earlier pairs are still an answer.
+      if (end.error !== null && series.fullDisk !== null)
+        return void this.#evidence.push(...evidenceOfFailure(`pair ${step + 1}`, end.error));
       const result = resultOf(end);
       if (result === "failed" || (result === "measured" && isDecided(this.#findings(), looks.includes(done + 1))))
         return;

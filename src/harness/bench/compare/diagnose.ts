@@ -27,6 +27,7 @@ export async function diagnoseAfter(
   const skipped = (reason: string): RegressionProfile => ({ server: null, notes: [`No pair was profiled: ${reason}`] });
   const interrupted = skipped("the command was interrupted");
   if (series.isInterrupted) return interrupted;
+  if (series.fullDisk !== null) return skipped(series.fullDisk);
   const end = await series.run("profiling one more pair", ({ status }) => execute(status));
   if (end.error === null) return end.result;
   return series.isInterrupted ? interrupted : skipped(end.error.text);

@@ -140,7 +140,7 @@ class CostRunner {
       if (step === 0 && series.isInterrupted) rmSync(this.#folder, { recursive: true, force: true });
       if (step === 0) throw end.error.cause;
       // A failed launch must not discard the results of the earlier pairs.
-      if (!series.isInterrupted) this.#evidence.push(evidenceOfFailure(label, end.error));
+      if (!series.isInterrupted) this.#evidence.push(...evidenceOfFailure(label, end.error));
       return;
     }
   }

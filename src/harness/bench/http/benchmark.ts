@@ -63,7 +63,7 @@ export async function benchmarkHttp(options: HttpOptions, context: SeriesContext
     const watched = { ...options, onLogEvent: (event: RunEvent) => logEvents.push(event) };
     const { result, error } = await series.run(null, () => measureTarget(target, watched, context));
     evidence.push(...evidenceOfLogs(target.name, logEvents));
-    if (error !== null) evidence.push(evidenceOfFailure(target.name, error));
+    if (error !== null) evidence.push(...evidenceOfFailure(target.name, error));
     else {
       measurements.push(...result.measurements);
       evidence.push(...evidenceOfTarget(target.name, result));

@@ -5,7 +5,13 @@ import type { RunHistory } from "../../history/run-history.ts";
 import type { BuildIdentity } from "../../model/build.ts";
 import type { MeasuredRoundTrip } from "../../model/delays.ts";
 import { EXIT, SIGNAL_EXITS } from "../../model/exit.ts";
-import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
+import {
+  decideOutcome,
+  type Evidence,
+  fullDiskEvidence,
+  interruptEvidence,
+  type Outcome,
+} from "../../model/outcome.ts";
 import type { NetworkPath } from "../../model/proxies.ts";
 import type { NamedIntervalSummary } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
@@ -128,7 +134,7 @@ export async function measureReadModes(
     const result = await attempt(subject, planOf(setup));
     if (result === null) continue;
     const runAgain: FurtherRun = async (purpose, plan) =>
-      series.isInterrupted ? null : await attempt(`${subject}, ${purpose}`, plan);
+      series.isStopped ? null : await attempt(`${subject}, ${purpose}`, plan);
     const firstPlaces = placesOf(setup, result.history, result.samples);
     const partitionPlan = firstPlaces.byRole.length === 0 ? null : partitionPlanOf(setup);
     const second = partitionPlan === null ? null : await runAgain("partitions", partitionPlan);
@@ -158,7 +164,7 @@ export async function measureReadModes(
   }
   // Targets are measured in turn, but the JSON result keeps all delays of a target together.
   figures.sort((a, b) => a.members - b.members || config.targets.indexOf(a.target) - config.targets.indexOf(b.target));
-  evidence.push(...interruptEvidence("bench", context.interruption.by));
+  evidence.push(...interruptEvidence("bench", context.interruption.by), ...fullDiskEvidence(series.fullDisk));
   const subjects = setups.map(({ cluster }) => clusterText(cluster));
   const outcome = decideOutcome(subjects, evidence);
   const indicativeOnly = figures.some(({ indicative }) => indicative.length > 0) ? MARK_LEGEND : null;

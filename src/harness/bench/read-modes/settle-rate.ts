@@ -41,12 +41,12 @@ export async function settleRate(planned: BenchmarkConfig, series: Series, run: 
   let rateNote: string | null = null;
   const unprobed: string[] = [];
   for (const setup of probedSetups(planned)) {
-    if (series.isInterrupted) break;
+    if (series.isStopped) break;
     const { cluster } = setup;
     progress.log(`probing which rate this host carries: ${clusterText(cluster)}`);
     const steps = probeSteps(setup);
     const { result: probe, error } = await run(cluster, probePlanOf(setup, steps));
-    if (series.isInterrupted) break;
+    if (series.isStopped) break;
     const measurements = probe && measurementsOf(steps, probe.samples, probe.cpuShares);
     if (measurements === null) {
       const reason = error?.text.split("\n")[0] ?? "it ended before its last step";

@@ -48,9 +48,10 @@ export function conclude(
   const plans = variants.map(({ plan }) => plan);
   const networkPaths = [...new Set(plans.map((plan) => plannedPath(onSamePath(plan, plans))))];
   const unmeasured = names.filter((name) => !metrics.some((one) => one.name === name));
+  const isStopped = signal !== null || runs.flat().some((run) => run.evidence.some(({ isDiskFull }) => isDiskFull));
   const short = variants.flatMap((variant, i): readonly Evidence[] => {
     const [subject, own = []] = [variantName(variant), runs[i]];
-    if (own.length >= needed || own.length === 0 || own[0]?.run === null || signal !== null) return [];
+    if (own.length >= needed || own.length === 0 || own[0]?.run === null || isStopped) return [];
     return [
       {
         subject,

@@ -9,7 +9,8 @@ import { findBuild, type ResolvedBuild } from "../../bench/compare/qualify.ts";
 import { withRaisedLoad } from "../../bench/compare/raised-load.ts";
 import { findCostBuild } from "../../bench/costs/builds.ts";
 import { ORIGIN_TEXTS } from "../../model/build.ts";
-import { EnvironmentError } from "../../model/exit.ts";
+import { classifyError } from "../../model/etcd-errors.ts";
+import { EnvironmentError, isFullDisk } from "../../model/exit.ts";
 import { plural } from "../../model/format.ts";
 import { hashedForms, inOldSpelling, PHASE_POSITION } from "../../model/old-spellings.ts";
 import type { Evidence } from "../../model/outcome.ts";
@@ -17,6 +18,7 @@ import type { LaunchedTarget, Plan } from "../../model/plan.ts";
 import { withTarget } from "../../plan/overrides.ts";
 import { hashedPlan } from "../../plan/record.ts";
 import { formatTarget } from "../../plan/target.ts";
+import { noSpaceError } from "../../run/disk-watch.ts";
 import { exitCodeOfError, RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { unlessForced, unlessInterrupted } from "../../run/hooks.ts";
@@ -58,7 +60,7 @@ export interface Bisection {
 }
 
 /**
- * Resolves with what is known when the search ends, the budget is spent or the first signal arrives. Rejects as
+ * Resolves with what is known when the search ends, the budget is spent or the series is stopped. Rejects as
  * `lineageOf` and `resumeRecord` do, if an end cannot be built or its first run cannot start, and at a second signal.
  */
 export async function bisect(options: BisectOptions): Promise<Bisection> {
@@ -83,23 +85,26 @@ async function execute(options: BisectOptions): Promise<Bisection> {
   for (const { summary } of dropped) progress.log(`warning: ${summary}`);
   const symptom = symptomOf(session, question, options.pluginArguments);
   const run = async (revision: Revision): Promise<boolean> => {
-    if (series.isInterrupted || series.leftMs <= 0) return false;
+    if (series.isStopped || series.leftMs <= 0) return false;
     const observation = await observe(revision, symptom, session).catch((error: unknown) => {
-      if (!series.isInterrupted) throw error;
+      if (!series.isInterrupted) series.stopAtFullDisk(error);
     });
     // A run that was cut short would count as clean.
-    if (observation === undefined || series.isInterrupted) return false;
+    if (observation === undefined || series.isStopped) return false;
     const observations = [...observationsOf(record, revision.id), observation];
     const wasMissed = Boolean(symptom.onlyMissed);
     record.builds[revision.id] = { title: revision.title, observations };
-    saveRecord(folder, record);
+    series.save(() => saveRecord(folder, record));
     const reason = "reason" in observation ? ` (${observation.reason})` : "";
     progress.log(`${revision.title}: ${resultText(observations, symptom)}${reason}`);
     if (symptom.onlyMissed && !wasMissed) progress.log(unfollowedText(symptom.onlyMissed));
     return true;
   };
   const result = await searchFor(symptom, lineage, record, run);
-  const explanation = result.kind === "found" ? await symptom.explain?.(result) : undefined;
+  const explanation =
+    result.kind === "found"
+      ? await symptom.explain?.(result).catch((error: unknown) => void series.stopAtFullDisk(error))
+      : undefined;
   return { session, lineage, symptom, result, explanation, dropped };
 }
 
@@ -190,13 +195,16 @@ async function observe(revision: Revision, symptom: Symptom, session: Session): 
     await session.build(revision);
   } catch (error) {
     if (!(error instanceof EnvironmentError)) throw error;
+    // The record is permanent, and a build that lacked room may succeed when the bisection is resumed.
+    if (isFullDisk(error) || classifyError(error.message) === "disk-full") throw noSpaceError();
     return { kind: "unbuildable", reason: error.message };
   }
   try {
     return await symptom.observe(revision);
   } catch (error) {
     // Once any run has started, one that cannot is the problem of its build, and not of the plan or the host.
-    if (exitCodeOfError(error) === null || Object.keys(session.record.builds).length === 0) throw error;
+    if (exitCodeOfError(error) === null || isFullDisk(error) || Object.keys(session.record.builds).length === 0)
+      throw error;
     return { kind: "inconclusive", reason: (error as Error).message.split("\n", 1)[0] as string };
   }
 }

@@ -4,7 +4,13 @@ import { diagnosisJson, diagnosisSections } from "../../bench/compare/document.t
 import { ORIGIN_TEXTS } from "../../model/build.ts";
 import type { DoubtCause } from "../../model/doubts.ts";
 import { capitalize, clip, plural } from "../../model/format.ts";
-import { type Classification, decideOutcome, type Evidence, interruptEvidence } from "../../model/outcome.ts";
+import {
+  type Classification,
+  decideOutcome,
+  type Evidence,
+  fullDiskEvidence,
+  interruptEvidence,
+} from "../../model/outcome.ts";
 import type { Threshold } from "../../model/threshold.ts";
 import { formatTarget } from "../../plan/target.ts";
 import { FLAME_STYLE } from "../../report/difference/flame.ts";
@@ -60,6 +66,7 @@ export function bisectionDocument(bisection: Bisection, repeat: Repeat): ResultD
     result.kind === "found" ? { kind: "pass" } : { kind: "inconclusive", cause: CAUSES[result.kind] };
   const evidence = [
     ...interruptEvidence(SUBJECT, series.context.interruption.by),
+    ...fullDiskEvidence(series.fullDisk),
     ...waivedEvidence(builds, bisection),
     ...(bisection.dropped ?? []),
   ];

@@ -14,7 +14,7 @@ import { BUILT_IN } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { checkReportsDir } from "../../run/folder.ts";
 import { writePack } from "../../run/pack/file.ts";
-import type { SeriesContext } from "../../run/series/series.ts";
+import { Series, type SeriesContext } from "../../run/series/series.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
 import { type FanOutRuntime, fanOut, type ShardResults } from "../../worker/fan-out.ts";
 import { InputCollector, portablePath, portablePlugins } from "../../worker/inputs.ts";
@@ -131,7 +131,8 @@ export async function huntInPods(
       budgetMs: budgetMs - elapsedMs(),
     });
     const take = async (report: HuntReport): Promise<void> => {
-      if ("shrunk" in report) return await merged.addShrunk(report, shard);
+      if ("shrunk" in report)
+        return await merged.addShrunk(report, shard).catch((error) => merged.series.stopAtFullDisk(error));
       share.add(report.run.plan.seed);
       await merged.addRun(report, shard, elapsedMs());
       await request.onProgress?.(merged.soFar);
@@ -142,11 +143,14 @@ export async function huntInPods(
   };
   const constraints = { shards: Math.min(runtime.parallel, plansMax), isExclusive: false, budgetMs };
   const shards = await fanOut({ ...constraints, inputs: collector.inputs, work }, runtime, context);
-  return { result: merged.result(), shards };
+  const { fullDisk } = merged.series;
+  return { result: { ...merged.result(), ...(fullDisk !== null && { fullDisk }) }, shards };
 }
 
 /** The runs of all shards, and their local folders. */
 class MergedHunt {
+  /** Only notes a full disk. The pods have disks of their own, so their findings still arrive. */
+  readonly series: Series;
   readonly #reportsDir: string;
   readonly #context: SeriesContext;
   readonly #tally: HuntTally;
@@ -162,7 +166,8 @@ class MergedHunt {
     this.#reportsDir = reportsDir;
     this.#context = context;
     this.#tally = new HuntTally(feedback, (text) => context.progress.log(text), request.includeKnownBugs);
-    this.#save = () => request.saveFindings?.(feedback.stored);
+    this.series = new Series(context);
+    this.#save = () => this.series.save(() => request.saveFindings?.(feedback.stored));
   }
 
   async addRun({ run, text, states }: RanPlan, shard: RemoteShard, elapsedMs: number): Promise<void> {
@@ -174,9 +179,11 @@ class MergedHunt {
     if (isWanted) {
       // The plan is saved first, so that the failure can be repeated even if its folder never arrives.
       this.#arriving.set(run, elapsedMs);
-      makeDirectories(this.#reportsDir);
-      replaceFile(saved, text);
-      folder = await this.#fetch(run, shard);
+      const isSaved = this.series.save(() => {
+        makeDirectories(this.#reportsDir);
+        replaceFile(saved, text);
+      });
+      if (isSaved) folder = await this.#fetch(run, shard);
       this.#arriving.delete(run);
     }
     const isKept = this.#tally.add({ ...run, folder }, elapsedMs);

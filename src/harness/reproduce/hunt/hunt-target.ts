@@ -16,6 +16,7 @@ import { type Failure, failureText } from "../../model/failure.ts";
 import { isFileTarget, type LaunchedTarget, loadDurationMs, type Plan, type Runtime } from "../../model/plan.ts";
 import { withProxies } from "../../model/proxies.ts";
 import { planText } from "../../plan/plan.ts";
+import { sharedPlan } from "../../plan/secrets.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { unlessInterrupted } from "../../run/hooks.ts";
@@ -28,7 +29,7 @@ import { readAppRecords } from "../../stored/run-files.ts";
 import { describeTarget, findProgram } from "../../targets/resolve.ts";
 import type { Program } from "../../targets/target.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
-import { shrinkWith, shrunkText } from "../shrink/shrink-run.ts";
+import { shrinkWith } from "../shrink/shrink-run.ts";
 import { Controls, isOfVerify } from "../trials/controls.ts";
 import { type TrialOptions, TrialRunner } from "../trials/runner.ts";
 import type { TrialRecord } from "../trials/trial.ts";
@@ -152,16 +153,21 @@ export async function huntTarget(
     const { plan, folder } = found;
     context.progress.log(`shrinking ${plan.name}: ${failureText(failure)}`);
     const onKept = (kept: string): void => data.trim({ folder: kept });
-    const shrunk = await shrinkWith(trials, {
+    const result = await shrinkWith(trials, {
       plan,
       failure,
       source: folder,
       runsMax: SHRINK_RUNS_MAX,
       budgetMs,
       onKept,
-    });
-    if (shrunk !== null) observer?.shrank(found, failure, shrunk, shrunkText(shrunk, failure, registry));
-    return shrunk;
+    }).catch((error: unknown) => series.stopAtFullDisk(error));
+    if (result == null) return null;
+    if (result.file === null) {
+      context.progress.log(`the disk has no room for the smallest plan:\n${sharedPlan(result.text).text}`);
+      return null;
+    }
+    observer?.shrank(found, failure, result.shrunk, result.text);
+    return result.shrunk;
   };
   const completed = (result: HuntResult): TargetHuntResult => ({ ...result, states: [...states].sort() });
   const result = await hunt(series, {
@@ -179,17 +185,20 @@ export async function huntTarget(
       const confirmed = await diagnosed(await controls.confirm(ran, failedBaseline));
       end(series.elapsedMs - startMs);
       const record = { ...confirmed, sites: sitesOfRun(next, events, space, feedback.stored), pairs };
-      const { plan, folder, doubts } = record;
+      const { plan, folder, doubts, failures } = record;
       const fresh = [...statesOf(plan, events)].filter((state) => !states.has(state));
       for (const state of fresh) states.add(state);
       observer?.ran(record, fresh);
-      if (folder === "" && doubts.length > 0 && !isRepeatedBySeed(plan))
-        replaceFile(savedPlanFile(options.reportsDir, plan), planText(plan, registry));
+      if (folder === "" && doubts.length + failures.length > 0 && !isRepeatedBySeed(plan)) {
+        const text = planText(plan, registry);
+        if (!series.save(() => replaceFile(savedPlanFile(options.reportsDir, plan), text)))
+          context.progress.log(`the disk has no room for the plan ${plan.name}:\n${sharedPlan(text).text}`);
+      }
       return record;
     },
     counted: (record) => {
       data.trim(record);
-      saveFindings?.(feedback.stored);
+      series.save(() => saveFindings?.(feedback.stored));
     },
     onProgress: (soFar) => request.onProgress?.(completed(soFar)),
     shrink: request.skipShrinking === true ? null : shrink,
@@ -221,7 +230,7 @@ async function runGenerated(
 /** A run whose records cannot be read still counts, with each symptom as a finding of its own. */
 async function withDiagnoses(run: TrialRecord, space: SearchSpace, { progress }: SeriesContext): Promise<DiagnosedRun> {
   const { builds, other, registry } = space;
-  if (run.failures.length === 0) return run;
+  if (run.failures.length === 0 || run.folder === "") return run;
   const upgrades = registry.faults.filter(({ programs }) => programs !== undefined).map(({ name }) => name);
   const isMixed = other !== undefined && run.plan.faults.some(({ fault }) => upgrades.includes(fault.kind));
   const used = etcdBuildsOf(isMixed ? [builds.initial, other.build] : [builds.initial]);

@@ -80,6 +80,8 @@ export interface HuntResult {
   readonly pairs?: { readonly possible: number; readonly unmet: readonly Pair[] };
   /** The evidence of all runs. */
   readonly runs: readonly SeriesRun[];
+  /** The error of the full disk that ended the hunt. */
+  readonly fullDisk?: string;
 }
 
 /** The time that is reserved for shrinking each failure, and the share of the budget for all of them together. */
@@ -266,13 +268,13 @@ export async function hunt(series: Series, options: HuntOptions): Promise<HuntRe
     return step.done === true ? null : runPlan(step.value);
   });
   for (const [i, { first, failure }] of due().entries()) {
-    if (shrink === null || series.isInterrupted || series.leftMs <= 0) break;
+    if (shrink === null || series.isStopped || series.leftMs <= 0) break;
     // A few plans that are small are worth more than many whose search has just begun.
     const budgetMs = Math.max(series.leftMs / (due().length - i), Math.min(series.leftMs, SHRINK_MS));
     const shrunk = await shrink(first, failure, budgetMs);
     if (shrunk !== null) tally.addShrunk(first, failure, shrunk);
   }
-  return tally.result;
+  return { ...tally.result, ...(series.fullDisk !== null && { fullDisk: series.fullDisk }) };
 }
 
 interface Shrinkable {

@@ -52,8 +52,12 @@ export function shrinkDocument(
     ],
     caveats: caveatsOf(shrunk),
     next: [
-      { text: "Debug the failure with this plan:", command: runCommand },
-      { text: "Attach the pack to a bug report. It has the plan and its evidence." },
+      ...(file === null
+        ? [{ text: "Copy the plan above, because the disk had no room for it." }]
+        : [
+            { text: "Debug the failure with this plan:", command: runCommand },
+            { text: "Attach the pack to a bug report. It has the plan and its evidence." },
+          ]),
       ...(metric === undefined
         ? []
         : [{ text: `Give \`shrink\`, \`fixed\` or \`bisect\` the plan with \`--check ${metric}\`.` }]),
@@ -61,10 +65,13 @@ export function shrinkDocument(
     ],
     terminal: {
       lacksVerbose: true,
-      footer: [
-        ["plan", file],
-        ["pack", join(dirname(file), RUN_FILES.pack)],
-      ],
+      footer:
+        file === null
+          ? []
+          : [
+              ["plan", file],
+              ["pack", join(dirname(file), RUN_FILES.pack)],
+            ],
     },
     json: shrunk,
     sections: [],

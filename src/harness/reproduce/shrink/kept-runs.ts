@@ -54,6 +54,11 @@ export class KeptRuns {
     return folder;
   }
 
+  /** Makes room on a full disk. */
+  removeData(): void {
+    for (const folder of this.folders) rmSync(join(folder, RUN_FILES.data), { recursive: true, force: true });
+  }
+
   removeSpares(): void {
     const spares = [...this.#byPlan.values()];
     this.#byPlan.clear();

@@ -19,6 +19,7 @@ import { makeFolder } from "../../run/folder.ts";
 import { refuseImpossible, whyImpossible } from "../../run/launch/possible.ts";
 import { writePack } from "../../run/pack/file.ts";
 import { keepShrunkRun } from "../../run/pack/shrunk-run.ts";
+import type { Series } from "../../run/series/series.ts";
 import { buildRepeatedSource } from "../../run/tested-source.ts";
 import { addSecretsOfRun } from "../../stored/quoted-secrets.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
@@ -54,8 +55,12 @@ export interface ShrinkRequest extends Pick<ShrinkOptions, "plan" | "runsMax" | 
   readonly onKept?: (folder: string, hasFailure: boolean) => void;
 }
 
-/** What `shrink --json` prints. `text` is the smaller plan as YAML, and `file` is where it was written. */
-export type ShrinkResult = ShrunkPlan & { readonly failure: string; readonly text: string; readonly file: string };
+/** What `shrink --json` prints. `text` is the smaller plan as YAML, and `file` is its path, if it was saved. */
+export type ShrinkResult = ShrunkPlan & {
+  readonly failure: string;
+  readonly text: string;
+  readonly file: string | null;
+};
 
 type SightedRun = TrialRecord & { readonly sighting: Sighting | null };
 
@@ -85,22 +90,32 @@ export async function shrinkRun(request: RunRequest, trials: TrialRunner): Promi
   await buildRepeatedSource(plan, options.registry, series.context);
   const isRecorded = recorded !== null && chosen !== null && hasFollowed(recorded, chosen);
   const original = isRecorded ? { source, failure: chosen } : await firstFailure(request, chosen, trials);
-  if (original === null || series.isInterrupted) return null;
+  if (series.isInterrupted) return null;
+  if (original === null || series.fullDisk !== null) throw fullDiskEnding(series);
   const name = nameOf(original.failure);
   series.context.progress.log(`looking for the smallest plan with this failure: ${name}`);
-  const shrunk = await shrinkWith(trials, { ...request, ...original });
-  if (shrunk === null && series.isInterrupted) return null;
-  if (shrunk === null)
+  const found = await shrinkWith(trials, { ...request, ...original });
+  if (found === null && series.isInterrupted) return null;
+  if (found === null && series.fullDisk !== null) throw fullDiskEnding(series);
+  if (found === null)
     throw new RunError(`${source}: ${name}: not reproduced by any new run of this plan`, "inconclusive");
-  const text = shrunkText(shrunk, original.failure, options.registry);
-  return { failure: name, ...shrunk, text, file: join(original.source, RUN_FILES.shrunkPlan) };
+  const { shrunk, text, file } = found;
+  return { failure: name, ...shrunk, text, file };
+}
+
+function fullDiskEnding({ fullDisk }: Series): RunError {
+  return new RunError(`the disk is full, so the search ends before it has found a plan: ${fullDisk}`, "environment");
 }
 
 /**
  * Runs `shrinkPlan` on real clusters, in a new folder that keeps one run of each failure that they show. The original
- * run's folder gets the smaller plan, a failed run of it, and that run's pack.
+ * run's folder gets the smaller plan, a failed run of it, and that run's pack. A full disk ends the search, and costs
+ * only the files that it has no room for.
  */
-export async function shrinkWith({ series, options }: TrialRunner, request: ShrinkRequest): Promise<ShrunkPlan | null> {
+export async function shrinkWith(
+  { series, options }: TrialRunner,
+  request: ShrinkRequest,
+): Promise<(Pick<ShrinkResult, "text" | "file"> & { readonly shrunk: ShrunkPlan }) | null> {
   const { plan, failure, source, out = join(source, "..") } = request;
   const { registry } = options;
   const seen = readSighting(source, plan, failure, registry);
@@ -114,15 +129,28 @@ export async function shrinkWith({ series, options }: TrialRunner, request: Shri
   const run = async (candidate: Plan, label: string, isControl = false): Promise<SightedRun> => {
     const ran = await trials.run(candidate, label);
     const record = failure.kind !== "threshold" && isOfVerify(failure) ? await controls.confirm(ran, plan) : ran;
+    // The search reads a failure's details from its folder.
+    if (record.folder === "" && record.status === "FAIL") return { ...record, sighting: null };
     const hasFailed = hasFollowed(record, failure);
     // A run with the failure has answered the question, whatever else it left open.
-    if (!series.isInterrupted) tally.add(hasFailed ? [] : record.evidence);
-    if (hasFailed || !series.isInterrupted) meter?.add(record);
+    if (!series.isStopped) tally.add(hasFailed ? [] : record.evidence);
+    if (hasFailed || !series.isStopped) meter?.add(record);
     const sighting = hasFailed ? readSighting(record.folder, candidate, failure, registry) : null;
     // A miss without faults is not the one that the user is to be shown.
     for (const other of kept.add(isControl ? { ...record, thresholds: [] } : record))
       log(`another failure: ${other}: ${record.folder}`);
     return { ...record, sighting };
+  };
+  const saveAnswer = async (shrunk: ShrunkPlan) => {
+    const text = shrunkText(shrunk, failure, registry);
+    const save = (): boolean => series.save(() => saveShrunkPlan(source, text));
+    if (!save()) {
+      kept.removeData();
+      if (!save()) return { shrunk, text, file: null };
+    }
+    keepShrunkRun(source, kept.failedRunOf(shrunk.plan), log);
+    await writePack(source, log);
+    return { shrunk, text, file: join(source, RUN_FILES.shrunkPlan) };
   };
   const share = stockPlan(plan, registry) === null ? 1 : 1 - STOCK_SHARE;
   try {
@@ -141,19 +169,16 @@ export async function shrinkWith({ series, options }: TrialRunner, request: Shri
     const shrunk = found && meter ? await meter.complete(found, (control, label) => run(control, label, true)) : found;
     const onStock = shrunk && stockPlan(shrunk.plan, registry);
     const stock = onStock && (await tryOnStock(onStock, failure, { series, registry, run }));
+    const result = shrunk && { ...shrunk, ...(stock === null ? {} : { stock }), ...(doubt && { doubt: doubt.summary }) };
+    const saved = result && (await saveAnswer(result));
     const { writeReport } = await import("../../report/run/write.ts");
     for (const keptFolder of kept.folders) {
-      await writeReport(keptFolder);
+      await writeReport(keptFolder).catch((error: unknown) => series.stopAtFullDisk(error));
       await writePack(keptFolder, log);
       request.onKept?.(keptFolder, keptFolder === kept.latest);
     }
     if (kept.folders.size > 0) log(`the last run with the failure is in ${folder}`);
-    if (shrunk === null) return null;
-    const result = { ...shrunk, ...(stock === null ? {} : { stock }), ...(doubt && { doubt: doubt.summary }) };
-    saveShrunkPlan(source, shrunkText(result, failure, registry));
-    keepShrunkRun(source, kept.failedRunOf(shrunk.plan), log);
-    await writePack(source, log);
-    return result;
+    return saved;
   } finally {
     kept.removeSpares();
     if (readdirSync(folder).length === 0) rmdirSync(folder);
@@ -163,8 +188,11 @@ export async function shrinkWith({ series, options }: TrialRunner, request: Shri
 /** A search may have taken hours, so the result of an earlier one is kept too. */
 function saveShrunkPlan(folder: string, text: string): void {
   const file = join(folder, RUN_FILES.shrunkPlan);
+  // The earlier plan keeps its place until the disk has taken the new one.
+  const next = `${file}.new`;
+  replaceFile(next, text);
   if (existsSync(file)) renameSync(file, join(folder, `previous-${RUN_FILES.shrunkPlan}`));
-  replaceFile(file, text);
+  renameSync(next, file);
 }
 
 /** An inconclusive run rejects a candidate as a pass does. Returns why that cannot be trusted, or null if it can. */
@@ -200,8 +228,8 @@ export function searchOptionsOf(
 type FailedRun = Pick<ShrinkRequest, "source" | "failure">;
 
 /**
- * Runs the plan until it misses the `chosen` threshold or, without one, fails in the wanted way. Returns null if it is
- * interrupted. Rejects with `RunError` if that does not happen within `FIRST_RUNS` runs.
+ * Runs the plan until it misses the `chosen` threshold or, without one, fails in the wanted way. Returns null if the
+ * series is stopped. Rejects with `RunError` if that does not happen within `FIRST_RUNS` runs.
  */
 async function firstFailure(
   { source, plan, wanted, commandWith = (check) => `--check ${check}` }: RunRequest,
@@ -225,7 +253,7 @@ async function firstFailure(
     missed = only;
     progress.log(unfollowedText(missed));
   }
-  if (series.isInterrupted) return null;
+  if (series.isStopped) return null;
   const runs = plural(series.runs, "run");
   if (missed === null || hasOthers) {
     const result =

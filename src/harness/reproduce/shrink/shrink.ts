@@ -340,7 +340,7 @@ class Shrinker {
     const seen = await this.#options.run({ ...plan, checks }, this.#progressText());
     this.#endedRuns++;
     candidate.running--;
-    if (seen === null && this.#series.isInterrupted) return false;
+    if (seen === null && this.#series.isStopped) return false;
     const { failed, runs } = candidate.rate;
     candidate.rate = { failed: failed + (seen === null ? 0 : 1), runs: runs + 1 };
     if (seen !== null) candidate.seen = { ...seen, pinned: { ...seen.pinned, checks: plan.checks } };
@@ -350,8 +350,10 @@ class Shrinker {
   /** Call only when there is a run to start: if it may not, the result is marked as incomplete. */
   #isSpent(share: number): boolean {
     const { runsMax, runsReserved = 0 } = this.#options;
-    const reason = this.#series.isInterrupted
-      ? "the search was stopped early"
+    const reason = this.#series.isStopped
+      ? this.#series.isInterrupted
+        ? "the search was stopped early"
+        : "the disk is full"
       : this.#runs >= share * (runsMax - runsReserved)
         ? `the limit of ${plural(runsMax, "run")} was reached`
         : this.#series.elapsedMs - this.#startMs >= share * this.#budgetMs

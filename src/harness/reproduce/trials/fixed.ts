@@ -12,6 +12,7 @@ import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
 import { concessionsOf, whyPromisesLess } from "../../plan/concessions.ts";
 import { evaluateSeries } from "../../policy/series.ts";
 import { measuredText } from "../../report/text/threshold.ts";
+import { RunError } from "../../run/error.ts";
 import { thresholdEvidence } from "../../run/evaluate/gate.ts";
 import { throwIfInterrupted } from "../../run/hooks.ts";
 import { CLEAN_RUNS_MAX, cleanRunsNeeded, failureRateBound, type Rate, runsToReproduce } from "../../stats/binomial.ts";
@@ -90,7 +91,7 @@ const STALLED_KEPT_MAX = 3;
 const SUBJECT = "fix";
 const NO_RUNS: Rate = { failed: 0, runs: 0 };
 
-/** Runs `testFix` on real clusters. Rejects with `RunError` if no run can start, or if it is interrupted. */
+/** Runs `testFix` on real clusters. Rejects with `RunError` if no run can start, or if the series is stopped. */
 export async function verifyFix(
   plans: { readonly old: Plan; readonly new: Plan },
   known: Pick<FixedOptions, "failure" | "check" | "oldRate">,
@@ -103,6 +104,10 @@ export async function verifyFix(
     const trial = await trials.run(plan);
     throwIfInterrupted(interruption, "there was a result");
     lastFolder = trial.folder;
+    // A failure of the new build is the answer, whether or not its run could be saved.
+    const { fullDisk } = trials.series;
+    if (fullDisk !== null && !(plan === plans.new && trial.status === "FAIL"))
+      throw new RunError(`the disk is full, so the test ends without a result: ${fullDisk}`, "environment");
     if (isOnlyStalled(trial) && ++stalled > STALLED_KEPT_MAX) rmSync(trial.folder, { recursive: true, force: true });
     return trial;
   };

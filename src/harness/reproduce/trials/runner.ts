@@ -4,7 +4,7 @@ import { existsSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { shellLine } from "../../../base/shell-word.ts";
 import type { RunEvent } from "../../model/events.ts";
-import { EnvironmentError } from "../../model/exit.ts";
+import { EnvironmentError, isFullDisk } from "../../model/exit.ts";
 import { type Failure, failureText } from "../../model/failure.ts";
 import { ABOUT_RUN } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
@@ -12,6 +12,7 @@ import { crashWith } from "../../policy/identify.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import type { Series } from "../../run/series/series.ts";
+import { WriteError } from "../../run/write-error.ts";
 import { runPlan } from "../../run-plan.ts";
 import { RUN_FILES, readEvents, readVerdict } from "../../stored/run-files.ts";
 import { coverageOfRun } from "./coverage.ts";
@@ -54,7 +55,8 @@ export class TrialRunner {
    * `observe` gets the run's events, including snapshot transfers, before its folder is deleted.
    *
    * Rejects with `RunError` if the first run of the series cannot start and no `plainPlan` can, and after a second
-   * signal. Any other run that cannot start counts as inconclusive.
+   * signal. Any other run that cannot start counts as inconclusive. A full disk stops the series, and the run then has
+   * no folder, but keeps its failures.
    */
   async run(planned: Plan, label = `run ${this.series.runs + 1}`, observe?: Observer): Promise<TrialRecord> {
     return await this.runSeeded({ ...planned, seed: this.series.nextSeed() }, label, observe);
@@ -82,11 +84,14 @@ export class TrialRunner {
       runPlan({ ...series.context, ...options, progress, keep: false, noPageOfPass: true }),
     );
     if (error !== null) {
-      const isExpected = error.cause instanceof RunError || error.cause instanceof EnvironmentError;
+      const isFull = isFullDisk(error.cause);
+      const isExpected = isFull || error.cause instanceof RunError || error.cause instanceof EnvironmentError;
       if (!isExpected || this.#isForced) throw error.cause;
-      if (series.runs === 1 && !(await this.#canStartPlainPlan())) throw error.cause;
+      const unsaved = error.cause instanceof WriteError ? error.cause.verdict : null;
+      if (unsaved?.outcome.status === "FAIL") return { plan, folder: "", ...trialOf(unsaved, [], true) };
+      if (!isFull && series.runs === 1 && !(await this.#canStartPlainPlan())) throw error.cause;
       // An interrupted run is not a finding, and the results of the earlier runs must still be reported.
-      const doubts = series.isInterrupted ? [] : [{ kind: "inconclusive", cause: "no-verdict" } as const];
+      const doubts = series.isStopped ? [] : [{ kind: "inconclusive", cause: "no-verdict" } as const];
       series.context.progress.log(`the run ended without a verdict: ${error.text}`);
       const summary = `The run ended without a verdict: ${error.text.split("\n")[0]}`;
       const evidence = [{ ...ABOUT_RUN, kind: "inconclusive", cause: "no-result", summary } as const];

@@ -6,7 +6,6 @@ import { type HealthyPeriod, healthyPeriodOf } from "../../metrics/degradation.t
 import type { Span } from "../../metrics/intervals.ts";
 import type { EpochFacts, EpochSpan } from "../../model/epochs.ts";
 import type { EarlyEnd, StopCause } from "../../model/events.ts";
-import { EXIT } from "../../model/exit.ts";
 import { formatCount } from "../../model/format.ts";
 import type { HistoryHeader } from "../../model/history.ts";
 import { isOfLogs, statusOf } from "../../model/outcome.ts";
@@ -15,9 +14,10 @@ import type { Timing } from "../../model/timings.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { knownSecrets } from "../../secrets/known.ts";
 import { appendToEpochResults, completeEpoch } from "../../stored/epochs/files.ts";
-import { RunError } from "../error.ts";
+import { fullDiskError } from "../disk-watch.ts";
 import type { Measurements } from "../evaluate/samples.ts";
 import type { RecordingOptions } from "../layout.ts";
+import { WriteError } from "../write-error.ts";
 import type { RunSoFar } from "./checker.ts";
 import { EpochLog } from "./log.ts";
 import { epochInputOf } from "./step.ts";
@@ -55,6 +55,7 @@ export class LiveEpochs {
   #soFar: RunSoFar | null = null;
   /** Why the run can get no verdict on its last epoch. */
   #failure: string | null = null;
+  #writeError: Error | null = null;
   #isPreloaded = false;
   #isLoadOver = false;
   readonly #announced = new Set<string>();
@@ -102,8 +103,8 @@ export class LiveEpochs {
     if (verdict !== undefined && samples !== null) return { verdict, samples };
     assert(this.#failure !== null, "the last epoch is checked unless something has failed");
     const known = verdict?.outcome.status === "FAIL" ? `FAIL, ${verdict.headline}` : "no failure";
-    const kind = verdict?.exitCode === EXIT.safety ? "safety" : "environment";
-    throw new RunError(`${this.#failure}; the epochs so far: ${known}`, kind);
+    const cause = this.#writeError ?? fullDiskError(this.#options.folder, this.#failure);
+    throw new WriteError(`${this.#failure}; the epochs so far: ${known}`, verdict ?? null, cause);
   }
 
   /** Closes the current file after an error of the run, and leaves its epoch incomplete. */
@@ -182,8 +183,9 @@ export class LiveEpochs {
     else if (obstacle !== null) this.#endEarly("limit", obstacle);
   }
 
-  #failToWrite({ message }: Error): void {
-    this.#fail(`cannot write to ${this.#options.folder}: ${message}`);
+  #failToWrite(error: Error): void {
+    this.#writeError ??= error;
+    this.#fail(`cannot write to ${this.#options.folder}: ${error.message}`);
   }
 
   #fail(reason: string): void {

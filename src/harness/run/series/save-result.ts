@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
-import { isSystemError } from "../../model/exit.ts";
+import { factsOfError, isSystemError } from "../../model/exit.ts";
 import { withEvidence } from "../../model/outcome.ts";
 import { nextStepsOf } from "../../report/document/head.ts";
 import { resultPage } from "../../report/document/page.ts";
@@ -38,7 +38,7 @@ export async function saveResult(document: ResultDocument, files: ResultFiles): 
   } catch (error) {
     if (!isSystemError(error) && !(error instanceof RunError)) throw error;
     const summary = `cannot write ${folder === undefined ? "the report" : `to ${folder}`}: ${error.message}`;
-    const failure = { subject: "output", kind: "environment", summary } as const;
+    const failure = { subject: "output", kind: "environment", summary, ...factsOfError(error) } as const;
     const outcome = withEvidence(document.outcome, [failure]);
     const evidence = document.evidence === undefined ? {} : { evidence: [...document.evidence, failure] };
     if (document.outcome.status !== "PASS") return { ...document, ...evidence, outcome };

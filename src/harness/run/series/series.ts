@@ -1,13 +1,22 @@
 /**
  * The series runner, shared by everything that runs plans more than once. It owns the seeds, the time budget, stopping
- * on an interrupt, how many runs execute at a time, the progress label, and what becomes of a run that ends in an
+ * on an interrupt or a full disk, how many runs execute at a time, the progress label, and what becomes of a run that ends in an
  * error.
  */
-import { EXIT, factsOfError } from "../../model/exit.ts";
-import { classified, type Evidence, evidenceOfPart, kindOfExitCode } from "../../model/outcome.ts";
+
+import { EXIT, factsOfError, isFullDisk } from "../../model/exit.ts";
+import {
+  classified,
+  type Evidence,
+  evidenceOfPart,
+  kindOfExitCode,
+  ofPreviousBuild,
+  withPrefix,
+} from "../../model/outcome.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { exitCodeOfError } from "../error.ts";
 import type { Interruption, Progress } from "../hooks.ts";
+import { failuresBefore } from "../write-error.ts";
 import { Lanes } from "./lanes.ts";
 
 /** The estimated time of a run outside its phases: launching, settling and checking. */
@@ -64,6 +73,7 @@ export class Series {
   #seed: number;
   #runs = 0;
   #runningMs = 0;
+  #fullDisk: string | null = null;
 
   constructor(context: SeriesContext, limits: SeriesLimits = {}) {
     const { budgetMs = Infinity, spentMs = 0, firstSeed = 0, seedStep = 1, lanesMax = 1 } = limits;
@@ -98,6 +108,33 @@ export class Series {
     return this.context.interruption.by !== null;
   }
 
+  /** The message of the first write that found the disk full, or null. */
+  get fullDisk(): string | null {
+    return this.#fullDisk;
+  }
+
+  /** Whether no further run may start, and those under way may be incomplete. */
+  get isStopped(): boolean {
+    return this.isInterrupted || this.#fullDisk !== null;
+  }
+
+  /** Stops the series if `error` is of a full disk, and rethrows any other. The caller goes on to its answer. */
+  stopAtFullDisk(error: unknown): void {
+    if (!isFullDisk(error)) throw error;
+    this.#fullDisk ??= (error as Error).message;
+  }
+
+  /** Calls `write` and returns true, unless that ends as `stopAtFullDisk` says. */
+  save(write: () => void): boolean {
+    try {
+      write();
+      return true;
+    } catch (error) {
+      this.stopAtFullDisk(error);
+      return false;
+    }
+  }
+
   /** The seeds from `firstSeed` on, `seedStep` apart. */
   nextSeed(): number {
     const seed = this.#seed;
@@ -105,9 +142,9 @@ export class Series {
     return seed % Number.MAX_SAFE_INTEGER;
   }
 
-  /** Yields 0, 1, ... below `count`. Stops early on an interrupt, or when at most `reserveMs` of the budget is left. */
+  /** Yields 0, 1, ... below `count`. Ends early if `isStopped`, or when at most `reserveMs` of the budget is left. */
   *steps(count: number = Infinity, reserveMs: () => number = () => 0): Generator<number> {
-    for (let step = 0; step < count && !this.isInterrupted && this.leftMs > reserveMs(); step++) yield step;
+    for (let step = 0; step < count && !this.isStopped && this.leftMs > reserveMs(); step++) yield step;
   }
 
   /**
@@ -152,6 +189,7 @@ export class Series {
       const result = await execute(label === null ? progress : { log: status, status, end: () => progress.end() });
       return { result, error: null, tookMs: end() };
     } catch (cause) {
+      if (isFullDisk(cause)) this.stopAtFullDisk(cause);
       const exitCode = exitCodeOfError(cause);
       const text = exitCode === null ? String((cause as Error).stack ?? cause) : (cause as Error).message;
       return { result: null, error: { cause, exitCode: exitCode ?? EXIT.bug, text }, tookMs: end() };
@@ -176,19 +214,26 @@ export function evidenceOfRun(
 ): readonly Evidence[] {
   const part = { subject, ...(command === null ? {} : { details: [`repeat: ${command}`] }), durationMs: tookMs };
   if (error === null) return evidenceOfPart({ ...part, summary: result.verdict.headline }, result.verdict.outcome);
-  return [{ ...evidenceOfFailure(subject, error), ...part }];
+  return evidenceOfFailure(subject, error).map((evidence) => ({ ...evidence, ...part }));
 }
 
-/** Evidence that `subject` has no result: the first line of the error, with the other lines as details. */
-export function evidenceOfFailure(subject: string, { exitCode, text, cause: error }: RunFailure): Evidence {
+/**
+ * Evidence that `subject` has no result: the first line of the error, with the other lines as details. Any failures
+ * that the run had found come first.
+ */
+export function evidenceOfFailure(subject: string, { exitCode, text, cause: error }: RunFailure): readonly Evidence[] {
   const [cause = "", ...details] = text.split("\n");
-  const { advice, isOfPreviousBuild } = factsOfError(error);
-  return {
+  const { missing: _, ...facts } = factsOfError(error);
+  const failures = failuresBefore(error).map(({ source: _source, ...found }) => {
+    const failure = withPrefix(subject, { ...found, subject });
+    return facts.isOfPreviousBuild ? ofPreviousBuild(failure) : failure;
+  });
+  const ending = {
     subject,
-    ...classified(kindOfExitCode(exitCode), "no-result"),
+    ...classified(failures.length > 0 ? "environment" : kindOfExitCode(exitCode), "no-result"),
     summary: `${subject}: ${cause.replace(/; the end of (.*):$/, "; see $1")}`,
-    ...(advice && { advice }),
-    ...(isOfPreviousBuild && { isOfPreviousBuild }),
+    ...facts,
     details,
   };
+  return [...failures, ending];
 }

@@ -104,6 +104,7 @@ const evidence = z.object({
   example: text.optional(),
   missing: z.literal("restore-program").optional(),
   isOfPreviousBuild: z.literal(true).optional(),
+  isDiskFull: z.literal(true).optional(),
   window: z.object({ startNs: number, endNs: number }).optional(),
   coverage: coverage.optional(),
   advice: text.optional(),

@@ -116,7 +116,7 @@ export function writeFindings(file: string, findings: StoredFindings): void {
     makeDirectories(dirname(file));
     replaceFile(file, `${JSON.stringify(redact(findings))}\n`);
   } catch (error) {
-    throw new RunError(`cannot write ${file}: ${(error as Error).message}`, "environment");
+    throw new RunError(`cannot write ${file}: ${(error as Error).message}`, "environment", { cause: error });
   }
 }
 

@@ -1,0 +1,90 @@
+/** Tests that each command that searches ends with its answer when the disk of its members and reports fills up. */
+import assert from "node:assert/strict";
+import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, type TestContext, test } from "node:test";
+import { parse } from "yaml";
+import { type CommandResult, Faultline, Workspace } from "../support/faultline.ts";
+import { smallDisk, whyNoSmallDisk } from "../support/small-disk.ts";
+
+const PLAN = `
+name: writes
+members: 1
+keys: { count: 5 }
+phases: [{ name: steady, open: { ratePerSecond: 200 }, duration: 1s, mix: { put: 1, get-linearizable: 1 } }]
+`;
+const place = new Workspace(PLAN);
+after(() => place.remove());
+/** Every run of this plan fails, on any build. */
+const failing = join(place.folder, "failing.yaml");
+writeFileSync(failing, `${PLAN}thresholds: ["put.steady.p50 < 1us"]\n`);
+const options = { skip: whyNoSmallDisk };
+
+/** Runs the command, and from the line `moment` on takes all space of its disk, also what the command frees. */
+async function fillingAt(t: TestContext, moment: RegExp, args: readonly string[]): Promise<CommandResult> {
+  const disk = smallDisk(256);
+  const command = new Faultline([...args, "--out", disk.folder]);
+  let filling: NodeJS.Timeout | undefined;
+  t.after(async () => {
+    clearInterval(filling);
+    command.process.kill();
+    await command.ended;
+    disk.end();
+  });
+  const chunk = Buffer.alloc(1024 * 1024);
+  const fill = (): void =>
+    assert.throws(() => {
+      for (;;) appendFileSync(join(disk.folder, "ballast"), chunk);
+    }, /ENOSPC/);
+  await command.waitForStderr(moment);
+  command.process.kill("SIGSTOP");
+  fill();
+  command.process.kill("SIGCONT");
+  filling = setInterval(fill, 5);
+  return await command.ended;
+}
+
+test("members that exit on the full disk do not fail a run", options, async (t) => {
+  const { code, stderr } = await fillingAt(t, /steady/, ["run", place.plan, "--duration", "5s"]);
+  assert.equal(code, 69, stderr);
+  assert.match(stderr, /ENOSPC.*there is no verdict/);
+});
+
+test("shrink prints the smallest plan so far", options, async (t) => {
+  const args = ["shrink", failing, "--check", "put.steady.p50", "--jobs", "1", "--set", "members=3"];
+  const { code, stdout, stderr } = await fillingAt(t, /: accepted/, args);
+  assert.equal(code, 69, stderr);
+  assert.equal(parse(stdout).phases.length, 1, stderr);
+  assert.match(stdout, /It may not be minimal: the disk is full/);
+});
+
+test("shrink saves its plan beside a run on another disk", options, async (t) => {
+  await new Faultline(["run", failing, "--out", place.reports]).ended;
+  const [run] = place.runs();
+  const { code, stdout, stderr } = await fillingAt(t, /: accepted/, ["shrink", run, "--check", "put.steady.p50"]);
+  assert.equal(code, 69, stderr);
+  assert.deepEqual(parse(readFileSync(join(run, "shrunk.yaml"), "utf8")), parse(stdout));
+});
+
+test("a hunt ends, and blames nothing on the store", options, async (t) => {
+  const findings = join(place.folder, "findings.json");
+  const args = ["hunt", "--seed", "1", "--budget", "1h", "--findings", findings, "--json"];
+  const { code, stdout, stderr } = await fillingAt(t, /running random plans/, args);
+  assert.equal(code, 69, stderr);
+  assert.deepEqual(JSON.parse(stdout).groups, []);
+  assert.match(stdout, /The search ended because the disk is full/);
+});
+
+test("fixed does not count the runs on a full disk as runs of the old build", options, async (t) => {
+  const args = ["fixed", failing, "--check", "put.steady.p50", "--old", "mutant:high-latency", "--new", "ts"];
+  const { code, stderr } = await fillingAt(t, /the old build: 1 of 1 run/, args);
+  assert.equal(code, 69, stderr);
+  assert.match(stderr, /the disk is full, so the test ends without a result/);
+});
+
+test("bench capacity prints the steps so far", options, async (t) => {
+  const args = ["bench", "capacity", place.plan, "--step", "1s", "--threshold", "request.run.p50 < 5s", "--json"];
+  const { code, stdout, stderr } = await fillingAt(t, /ts at 200\/s: (met|missed|[^\n]*p50)/, args);
+  assert.equal(code, 69, stderr);
+  assert.equal(JSON.parse(stdout).searches[0].steps[0].rate, 200);
+});
