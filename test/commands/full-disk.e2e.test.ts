@@ -11,13 +11,13 @@ const PLAN = `
 name: writes
 members: 1
 keys: { count: 5 }
-phases: [{ name: steady, open: { ratePerSecond: 200 }, duration: 1s, mix: { put: 1, get-linearizable: 1 } }]
+phases: [{ name: steady, open: { ratePerSecond: 200 }, duration: 1s, mix: { update: 1, get-linearizable: 1 } }]
 `;
 const place = new Workspace(PLAN);
 after(() => place.remove());
-/** Every run of this plan fails, on any build. */
+/** Every run of this plan has a consistency violation. */
 const failing = join(place.folder, "failing.yaml");
-writeFileSync(failing, `${PLAN}thresholds: ["put.steady.p50 < 1us"]\n`);
+writeFileSync(failing, `${PLAN}target: mutant:ignore-compares\n`);
 const options = { skip: whyNoSmallDisk };
 
 /** Runs the command, and from the line `moment` on takes all space of its disk, also what the command frees. */
@@ -51,7 +51,7 @@ test("members that exit on the full disk do not fail a run", options, async (t) 
 });
 
 test("shrink prints the smallest plan so far", options, async (t) => {
-  const args = ["shrink", failing, "--check", "put.steady.p50", "--jobs", "1", "--set", "members=3"];
+  const args = ["shrink", failing, "--jobs", "1"];
   const { code, stdout, stderr } = await fillingAt(t, /: accepted/, args);
   assert.equal(code, 69, stderr);
   assert.equal(parse(stdout).phases.length, 1, stderr);
@@ -61,7 +61,7 @@ test("shrink prints the smallest plan so far", options, async (t) => {
 test("shrink saves its plan beside a run on another disk", options, async (t) => {
   await new Faultline(["run", failing, "--out", place.reports]).ended;
   const [run] = place.runs();
-  const { code, stdout, stderr } = await fillingAt(t, /: accepted/, ["shrink", run, "--check", "put.steady.p50"]);
+  const { code, stdout, stderr } = await fillingAt(t, /: accepted/, ["shrink", run]);
   assert.equal(code, 69, stderr);
   assert.deepEqual(parse(readFileSync(join(run, "shrunk.yaml"), "utf8")), parse(stdout));
 });
@@ -76,15 +76,26 @@ test("a hunt ends, and blames nothing on the store", options, async (t) => {
 });
 
 test("fixed does not count the runs on a full disk as runs of the old build", options, async (t) => {
-  const args = ["fixed", failing, "--check", "put.steady.p50", "--old", "mutant:high-latency", "--new", "ts"];
+  const args = ["fixed", failing, "--old", "mutant:ignore-compares", "--new", "ts"];
   const { code, stderr } = await fillingAt(t, /the old build: 1 of 1 run/, args);
   assert.equal(code, 69, stderr);
   assert.match(stderr, /the disk is full, so the test ends without a result/);
 });
 
 test("bench capacity prints the steps so far", options, async (t) => {
-  const args = ["bench", "capacity", place.plan, "--step", "1s", "--threshold", "request.run.p50 < 5s", "--json"];
-  const { code, stdout, stderr } = await fillingAt(t, /ts at 200\/s: (met|missed|[^\n]*p50)/, args);
+  const args = [
+    "bench",
+    "capacity",
+    place.plan,
+    "--step",
+    "1s",
+    "--threshold",
+    "request.run.p50 < 5s",
+    "--max-rate",
+    "1000",
+    "--json",
+  ];
+  const { code, stdout, stderr } = await fillingAt(t, /\/s: (held|missed)/, args);
   assert.equal(code, 69, stderr);
-  assert.equal(JSON.parse(stdout).searches[0].steps[0].rate, 200);
+  assert.equal(JSON.parse(stdout).searches[0].steps.length, 1);
 });

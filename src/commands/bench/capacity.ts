@@ -61,7 +61,7 @@ const OPTIONS = {
   ),
   maxRate: option(
     "<n>",
-    "the highest rate to test, in requests per second",
+    "the highest rate to test, in requests per second. It also limits the warm-up and the preload",
     countUpTo(RATE_MAX, "requests per second"),
   ),
   members: membersOption("cluster size (overrides the plan)"),

@@ -3,7 +3,7 @@
 import { sum } from "../../base/sum.ts";
 import { displayName, STANDARD_INPUT } from "../../env/node/text-files.ts";
 import { chooseMetrics, type Measured, measure, summarize } from "../../harness/bench/vary/metrics.ts";
-import { scheduleOf, type Variant } from "../../harness/bench/vary/rounds.ts";
+import { ROUNDS, scheduleOf, type Variant } from "../../harness/bench/vary/rounds.ts";
 import { varyRuns } from "../../harness/bench/vary/vary.ts";
 import { NEWEST_ETCD } from "../../harness/model/newest-etcd.ts";
 import { isExternal, loadDurationMs } from "../../harness/model/plan.ts";
@@ -13,6 +13,7 @@ import { withThresholds } from "../../harness/plan/overrides.ts";
 import { scaleOf } from "../../harness/plan/scale.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { type Limit, limitsOf } from "../../harness/report/text/limit.ts";
+import { writtenBytesOf } from "../../harness/run/external/written-bytes.ts";
 import { accessOf, targetOf } from "../../harness/run/launch/access.ts";
 import type { RunOptions } from "../../harness/run/options.ts";
 import { type LoadedPlan, loadPlanFile, readPlanOnce, readThresholdFile } from "../../harness/run/plan-file.ts";
@@ -160,6 +161,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
     if ((vary ?? times) === undefined) context.progress.setClock?.(null);
     announce(context, variants, options.budget ?? sum(plans.map(loadDurationMs)) * (times ?? 1));
     if (server !== undefined) context.progress.log(`serving metrics at ${server.url}`);
+    const runsOfEach = times ?? (vary === undefined ? 1 : ROUNDS.max);
     const runOf = ({ cell, ...variant }: Runnable, seed: number, reportsDir = out, progress = context.progress) => {
       const plan = { ...onSamePath(variant.plan, plans), seed };
       const settings = [...set, ...settingsOfCell(cell)];
@@ -183,6 +185,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
         profile: options.profile,
         csv: options.csv,
         onLoad: server?.show,
+        seriesBytes: runsOfEach * sum(variants.map(writtenBytesOf)),
         progress,
       });
     };

@@ -25,7 +25,7 @@ export const ACCESS_OPTIONS: Declared<Omit<AccessOptions, "runtime" | "proxy">> 
   }),
   quota: option(
     "<size>",
-    "the cluster's storage quota, such as 8GiB or none. faultline stops the load before the database reaches this quota (default: the quota that the cluster reports, or 2GiB)",
+    "the cluster's storage quota, such as 8GiB or none. faultline stops the load before the database reaches this quota (default: the quota that the cluster reports; required if it reports none and the load may write more than 4 MB)",
   ),
   disposable: option(
     "<name>",

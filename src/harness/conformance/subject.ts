@@ -119,7 +119,12 @@ export async function withSubject<Result>(
     const version = await greet(store, endpoints, target).catch(abandon);
     await requireWriteRight(store).catch(abandon);
     const full = new AbortController();
-    const guarding = { demand: { largestBytes: LARGEST_WRITE_BYTES }, log, onFull: (why: string) => full.abort(why) };
+    // Some rows write as fast as the store allows.
+    const guarding = {
+      demand: { largestBytes: LARGEST_WRITE_BYTES, totalBytes: Number.POSITIVE_INFINITY },
+      log,
+      onFull: (why: string) => full.abort(why),
+    };
     // On a disposable cluster, the rows raise and disarm the alarm themselves.
     const guard = store.isDisposable ? null : await guardQuota(endpoints, access, guarding).catch(abandon);
     store.writeBudget = guard?.budget;

@@ -123,6 +123,7 @@ export class LoadDriver {
       recorder: this.recorder,
       nowNs: this.#senders.nowNs,
       phase: plan.phases.length + 1,
+      pacer: this.#senders.pacer,
       keys: this.#senders.keys,
       count: this.#senders.ordinaryKeys,
       values: new Values(plan.keys.valueBytes),

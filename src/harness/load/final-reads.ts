@@ -13,9 +13,9 @@ export function finalReadsMaxMs(keys: KeySpace, members: number): number {
   return TIMEOUT_MS + members * preloadMs(keys);
 }
 
-/** The number of keys in each final read: 1, except in a large preloaded data set. */
-export function keysPerFinalRead(keys: KeySpace): number {
-  return isBatched(keys) ? keysPerPage(keys) : 1;
+/** The number of keys in each final read: 1, except in a large preloaded data set, or at a limited rate. */
+export function keysPerFinalRead(keys: KeySpace, isPaced = false): number {
+  return isBatched(keys) || isPaced ? keysPerPage(keys) : 1;
 }
 
 /** The number of keys in a range that reads them back. */

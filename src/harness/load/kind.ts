@@ -59,6 +59,8 @@ export interface WorkloadKind<Settings = unknown> extends WorkloadSpec<Settings>
   bytesPerKey?(settings: Settings, plan: Plan): number;
   /** @internal An estimate of the largest number of leases that the workload has in the store at once. Default: 0. */
   mostLeases?(settings: Settings, plan: Plan): number;
+  /** @internal An estimate of the most keys that the workload writes or deletes in that time. Default: no limit. */
+  mostWrites?(settings: Settings, seconds: number): number;
   /** @internal The timeout of the workload's reads, if it is not the plan's. */
   readDeadlineMs?(settings: Settings): number | undefined;
   /** @internal Whether the workload's records are so large with this plan that the history must have version 3. */

@@ -1,6 +1,7 @@
 /** The two load models: an open loop that starts operations on schedule, and a closed loop of fixed concurrency. */
 import type { Clock, Timer } from "../../env/clock.ts";
 import type { Calls } from "./calls.ts";
+import type { Pacer } from "./pacer.ts";
 import type { Arrivals, OperationSource } from "./schedule.ts";
 
 /** Interval between checks for timed-out operations. */
@@ -99,10 +100,15 @@ export interface LaneSource {
 
 /**
  * The closed loop: keeps one operation in flight per lane until the source is exhausted, `endNs` passes or the signal
- * aborts.
+ * aborts. With a `pacer`, a lane also waits for its turn.
  */
-export function runLanes(options: LoopOptions, lanes: number, source: LaneSource, endNs: number): Promise<void> {
-  const { calls, clock, nowNs, phase, signal } = options;
+export function runLanes(
+  options: LoopOptions & { readonly pacer?: Pacer | undefined },
+  lanes: number,
+  source: LaneSource,
+  endNs: number,
+): Promise<void> {
+  const { calls, clock, nowNs, phase, signal, pacer } = options;
   /** The number of lanes that have an operation in flight or are waiting to retry. */
   let busy = 0;
   let timer: Timer | null = null;
@@ -121,8 +127,17 @@ export function runLanes(options: LoopOptions, lanes: number, source: LaneSource
       resolve();
       return true;
     };
+    const stepAfter = (lane: number, delayMs: number): void => {
+      busy++;
+      clock.after(delayMs, () => {
+        busy--;
+        step(lane, nowNs());
+      });
+    };
     const step = (lane: number, now: number): void => {
       if (stopped) return;
+      const waitMs = pacer?.take(now / 1e6) ?? 0;
+      if (waitMs > 0) return void stepAfter(lane, waitMs);
       if (signal.aborted || now >= endNs || !calls.hasCapacity || !source.next(lane)) {
         stop();
         return;
@@ -131,16 +146,11 @@ export function runLanes(options: LoopOptions, lanes: number, source: LaneSource
       calls.begin(phase, source.client, source.kind, source.key, null, lane);
     };
     calls.ended = (lane, now, sent) => {
-      if (sent) {
-        busy--;
-        step(lane, now);
-        // Waiting for the next tick would leave the store idle for a good part of a short slice.
-        return void endIfIdle();
-      }
-      clock.after(UNREACHABLE_PAUSE_MS, () => {
-        busy--;
-        step(lane, nowNs());
-      });
+      busy--;
+      if (!sent) return void stepAfter(lane, UNREACHABLE_PAUSE_MS);
+      step(lane, now);
+      // Waiting for the next tick would leave the store idle for a good part of a short slice.
+      endIfIdle();
     };
     const tick = (): void => {
       calls.expire();

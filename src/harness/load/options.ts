@@ -35,6 +35,8 @@ export interface LoadOptions extends LimitOptions {
   readonly logins?: { readonly clients: readonly Login[]; readonly operator: Login } | undefined;
   /** Counts the puts of the whole load. Absent unless the store's quota is guarded. */
   readonly writeBudget?: WriteBudget | undefined;
+  /** The most requests per second of the preload, the final reads and the recovery probe. Default: no limit. */
+  readonly maxRate?: number | undefined;
   /** The start of the plan's key prefix that the workloads' keys must have too. Default: none. */
   readonly rootPrefix?: string | undefined;
   readonly network: StreamNetwork;

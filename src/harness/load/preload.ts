@@ -1,4 +1,5 @@
 /** Creates every key of the operation mix before the first phase, and records those writes in the history. */
+
 import { ProgressDeadline } from "../../base/progress-deadline.ts";
 import { RECENT_OPERATIONS } from "../history/recorder.ts";
 import type { ApiRow } from "../model/api-rows.ts";
@@ -8,6 +9,7 @@ import type { Plan } from "../model/plan.ts";
 import type { Profile } from "../model/store-traits.ts";
 import { GET_LINEARIZABLE, UPDATE } from "./kv.ts";
 import { type LaneSource, type LoopOptions, runLanes } from "./loops.ts";
+import type { Pacer } from "./pacer.ts";
 import { type BatchOptions, batchOf, createBatch } from "./preload-batch.ts";
 
 /** Writes in flight. Many share one fsync and one round trip, and etcd rejects proposals only at a backlog of 5,000. */
@@ -38,6 +40,8 @@ interface PreloadPace {
 interface PreloadOptions extends Omit<LoopOptions, "stopped">, BatchOptions, PreloadPace {
   /** The number of keys to create. */
   readonly count: number;
+  /** Default: no limit. A batch counts as one request. */
+  readonly pacer?: Pacer | undefined;
 }
 
 /** How hard a preload drives the store. It is gentle with one that others use, or that commits writes one by one. */
@@ -89,6 +93,11 @@ async function createKeys(options: PreloadOptions): Promise<string | null> {
     const missing: number[] = [];
     const runLane = async (): Promise<void> => {
       while (missing.length === 0 && next < count && !signal.aborted) {
+        const waitMs = options.pacer?.take(options.nowNs() / 1e6) ?? 0;
+        if (waitMs > 0) {
+          await new Promise<void>((resolve) => options.clock.after(waitMs, resolve));
+          continue;
+        }
         const batch = batchOf(options, next, Math.min(count, next + batchKeys));
         next += batch.length;
         if (await createBatch(options, batch, nextClient(), calls.deadlineNs / 1e6)) calls.tally.ok += batch.length;
@@ -122,7 +131,7 @@ async function sendAll(
   const { calls, lanes, clock, signal } = options;
   const { operations } = options.recorder;
   const { tally } = calls;
-  const maxMs = IDLE_TIMEOUT_MS + count * KEY_TIMEOUT_MS;
+  const maxMs = IDLE_TIMEOUT_MS + count * (KEY_TIMEOUT_MS + (options.pacer?.intervalMs ?? 0));
   const deadline = new ProgressDeadline({ startMs: clock.monotonicMs(), idleMs: IDLE_TIMEOUT_MS, maxMs });
   const isExpired = (): boolean => {
     deadline.observe(tally.ok, clock.monotonicMs());

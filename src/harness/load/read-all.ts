@@ -23,14 +23,16 @@ export function runFinalReads(
 ): Promise<PhaseRun> {
   const { members, plan, clock, signal } = senders.options;
   const clients = through.map((name) => senders.mix.clientOf(name).number);
-  const maxMs = finalReadsMaxMs(plan.keys, through.length);
+  const { pacer } = senders;
+  const perRead = senders.hasLargeValues ? 1 : keysPerFinalRead(plan.keys, pacer !== undefined);
+  const pacedMs = (pacer?.intervalMs ?? 0) * through.length * Math.ceil(senders.keys.count / perRead);
+  const maxMs = finalReadsMaxMs(plan.keys, through.length) + pacedMs;
   const deadline = new ProgressDeadline({ startMs: clock.monotonicMs(), idleMs, maxMs });
   const isExpired = (): boolean => {
     const nowMs = clock.monotonicMs();
     deadline.observe(senders.calls.tally.ok, nowMs);
     return deadline.isExpired(nowMs);
   };
-  const perRead = senders.hasLargeValues ? 1 : keysPerFinalRead(plan.keys);
   if (perRead > 1) senders.workload.resizeRanges(perRead);
   const source = finalReadSource(senders.keys.count, clients, isExpired, perRead);
   // The plan's deadline may be too short for any response, and these reads must succeed.
@@ -40,7 +42,7 @@ export function runFinalReads(
     await senders.until(idleMs / 2, () => !senders.mix.unconnected.some((name) => through.includes(name)));
     const options = { calls: senders.calls, clock, nowNs: senders.nowNs, phase: plan.phases.length, signal, stopped };
     const lanes = plan.topology === undefined || perRead > 1 ? FINAL_LANES_PER_MEMBER : FINAL_LANES_BETWEEN_SITES;
-    await runLanes(options, lanes * members.length, source, Number.POSITIVE_INFINITY);
+    await runLanes({ ...options, pacer }, lanes * members.length, source, Number.POSITIVE_INFINITY);
     return 0;
   });
 }

@@ -15,6 +15,7 @@ import type { LoadMember } from "./kind.ts";
 import { KvWorkload } from "./kv.ts";
 import { Mix, type MixClient } from "./mix.ts";
 import { type LoadOptions, openMsOf } from "./options.ts";
+import { Pacer } from "./pacer.ts";
 import { Roster } from "./roster.ts";
 import { WHOLE } from "./schedule.ts";
 import { largeBytesFor, Values } from "./values.ts";
@@ -42,6 +43,8 @@ export class Senders {
   readonly calls: Calls;
   /** The number of keys that the operation mix uses: all but those that workloads reserve. */
   readonly ordinaryKeys: number;
+  /** Undefined without a `maxRate`. */
+  readonly pacer: Pacer | undefined;
   readonly linkPrng: Prng;
   /**
    * The PRNG for random choices that have no stream of their own. It is forked last, so that it does not shift the
@@ -56,6 +59,7 @@ export class Senders {
     const isSecure = members.some(({ scheme }) => scheme === "https");
     assert(workers === 1 || !isSecure || options.tls !== undefined, "workers get the settings for TLS");
     this.options = options;
+    this.pacer = options.maxRate === undefined ? undefined : new Pacer(options.maxRate);
     this.roster = new Roster(members, spares, options.network);
     this.keys = new Keys(plan.keys);
     this.linkPrng = prng.fork();

@@ -42,6 +42,13 @@ export interface RunOptions {
    * and the run ends without settling at the first event that `endsAt`.
    */
   readonly trial?: { readonly endsAt: (event: RunEvent) => boolean };
+  /**
+   * The most requests per second outside the phases, whose rates the plan sets. The members' status is then polled
+   * less often too. Default: no limit.
+   */
+  readonly maxRate?: number | undefined;
+  /** What the command may write in all, in bytes, if this run is one of several on a cluster. Default: this run's. */
+  readonly seriesBytes?: number | undefined;
   /** Whether to write the metrics and time series as CSV files too. Default: false. */
   readonly csv?: boolean | undefined;
   /** Called before the first request, with a view of the load that stays current. Not called for a run in pods. */

@@ -178,6 +178,7 @@ class Run {
         session: session && ((given) => session({ ...given, folder: this.#folder })),
         precautions,
         isTrial: this.#options.trial !== undefined,
+        maxRate: this.#options.maxRate,
         recordsSnapshots: this.#options.recordsSnapshots,
         onEvent: this.#options.onEvent,
         healthyPeriod: () => this.#recording?.healthyPeriod(),

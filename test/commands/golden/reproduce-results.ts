@@ -150,7 +150,7 @@ function bisect(kind: "found" | "unfinished" | "good-is-bad"): ResultDocument {
     unfinished: { good, bad, confidence: 0.99, candidates: [first, bad], merges: [] },
     "good-is-bad": {},
   };
-  const series = { context: { interruption: { by: null } } };
+  const series = { fullDisk: null, context: { interruption: { by: null } } };
   const targetOf = ({ id }: Revision) => ({ kind: "ts", source: { kind: "git", repository: ".", revision: id } });
   const { countShown, summarize } = FailureSymptom.prototype;
   const bisection = {

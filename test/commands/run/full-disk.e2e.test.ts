@@ -51,7 +51,7 @@ test("if the disk is full from the start, the run fails with a one-line error", 
 });
 
 const failing = join(place.folder, "failing.yaml");
-writeFileSync(failing, `${readFileSync(place.plan, "utf8")}thresholds: ["put.steady.throughput > 100000/s"]\n`);
+writeFileSync(failing, `${readFileSync(place.plan, "utf8")}thresholds: ["member.run.memory < 1MiB"]\n`);
 const kindsIn = (stdout: string): string[] => JSON.parse(stdout).outcome.reasons.map(({ kind }) => kind);
 
 test("a missed threshold stays a FAIL if its run cannot be saved", async (t) => {
@@ -67,7 +67,7 @@ test("a series keeps that FAIL, and ends", async (t) => {
 
 test("a suite keeps that FAIL, and ends so that it can be resumed", async (t) => {
   const suite = join(place.folder, "suite.yaml");
-  writeFileSync(suite, "name: full\nbudget: 5m\nplans: [failing.yaml, small.yaml]\n");
+  writeFileSync(suite, "name: full\nbudget: 5m\nmustFail: null\nplans: [failing.yaml, small.yaml]\n");
   const { stdout } = await runWithin(t, 110, ["suite", suite, "--json"], 1);
   assert.equal(kindsIn(stdout)[0], "threshold");
   assert.match(stdout, /the suite could not continue/);

@@ -1,13 +1,15 @@
 /** Runs the capacity search on real clusters, and writes its folder. */
+
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import type { CapacityResult } from "../../model/capacity.ts";
-import { formatDuration, plural } from "../../model/format.ts";
+import { formatDuration, formatRate, plural } from "../../model/format.ts";
 import { statusOf } from "../../model/outcome.ts";
 import { isExternal } from "../../model/plan.ts";
 import { onSamePath } from "../../model/proxies.ts";
 import type { ResultDocument } from "../../report/document/result.ts";
 import { writeReport } from "../../report/run/write.ts";
+import { writtenBytesOf } from "../../run/external/written-bytes.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { writePack } from "../../run/pack/file.ts";
 import { saveResult } from "../../run/series/save-result.ts";
@@ -47,10 +49,12 @@ export async function benchmarkCapacity(
     subjects.map(({ target, design }) => [target, { ...target, plan: design.planAt(design.range.min, 0) }]),
   );
   await findTargets([...steps.values()], reportsDir, context);
+  const load =
+    prepared.maxRate === undefined
+      ? "overloads the external cluster on purpose"
+      : `sends up to ${formatRate(prepared.maxRate)}`;
   if (subjects.some((one) => isExternal(one.target.plan.target)))
-    context.progress.log(
-      "the search overloads the external cluster on purpose, and its writes use space until it is compacted",
-    );
+    context.progress.log(`the search ${load}, and its writes use space until the cluster is compacted`);
   const startedAt = new Date();
   const folder = join(reportsDir, makeRunFolder(reportsDir, "capacity", startedAt));
   announce(prepared, context);
@@ -68,6 +72,8 @@ export async function benchmarkCapacity(
       reportsDir: folder,
       keep: false,
       noPage: true,
+      maxRate: prepared.maxRate,
+      seriesBytes: seriesBytesOf(subject, prepared),
       onEvent: meter.onEvent,
     });
     runs.push(samples.run);
@@ -102,6 +108,12 @@ export async function benchmarkCapacity(
       }
     },
   });
+}
+
+/** What the steps may write if they fill the budget at the highest rate. */
+function seriesBytesOf({ target, design }: SearchSubject, { budgetMs, stepMs, overheadMs }: Prepared): number {
+  const steps = Math.ceil(budgetMs / (stepMs + overheadMs));
+  return steps * writtenBytesOf({ ...target, plan: design.planAt(design.range.max, 0) });
 }
 
 function announce({ subjects, phase, stepMs, budgetMs }: Prepared, { progress }: SeriesContext): void {

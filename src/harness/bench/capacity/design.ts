@@ -8,7 +8,7 @@ import { typoWarnings } from "../../metrics/threshold-typos.ts";
 import { parseThreshold, readThresholds } from "../../metrics/thresholds.ts";
 import { maxValueBytes } from "../../model/data-set.ts";
 import { percentileOf, splitMetricName } from "../../model/metric.ts";
-import type { Phase, Plan, PlannedFault } from "../../model/plan.ts";
+import { type Phase, type Plan, type PlannedFault, RATE_MAX } from "../../model/plan.ts";
 import type { Threshold } from "../../model/threshold.ts";
 import { defaultChecks } from "../../plan/checks.ts";
 import { PlanError } from "../../plan/error.ts";
@@ -30,6 +30,8 @@ const REQUESTS_MAX = 10_000_000;
 const SAMPLES_MARGIN = { factor: 1.2, extra: 30 } as const;
 /** A rate that suits small values would, with large ones, pile up gigabytes of requests in the load generator. */
 const START_BYTES_PER_SECOND_MAX = 20e6;
+/** Random arrivals stay within this many standard deviations of their rate in all but one of 30,000 seconds. */
+const POISSON_DEVIATIONS = 4;
 const RAMP_PHASE = "capacity ramp-up";
 const RAMP_MAX_MS = 3000;
 
@@ -37,7 +39,8 @@ interface StepLimits {
   /** The measured time of a step, and the most that it may be lengthened to for lack of samples. */
   readonly stepMs: number;
   readonly stepMaxMs: number;
-  readonly maxRate: number;
+  /** Default: only the load generator's own limit. */
+  readonly maxRate?: number | undefined;
 }
 
 /** Whether a threshold demands a throughput. It cannot hold at low rates, so it applies to the search's result. */
@@ -61,6 +64,16 @@ export function choosePhase(plan: Plan, name: string | undefined, given: readonl
   };
   const own = plan.thresholds ?? [];
   return candidates.toSorted((a, b) => count(b, given) - count(a, given) || count(b, own) - count(a, own))[0] as Phase;
+}
+
+/** The loop at a rate that exceeds `maxRate` in no second: a closed loop gets that rate, and arrivals near it are even. */
+function limitedTo(loop: Phase["loop"], maxRate: number | undefined): Phase["loop"] {
+  if (maxRate === undefined) return loop;
+  if (loop.kind === "closed") return { kind: "open", arrivals: "even", ratePerSecond: maxRate };
+  const peak = Math.max(loop.ratePerSecond, loop.to ?? 0);
+  if (peak + POISSON_DEVIATIONS * Math.sqrt(peak) <= maxRate) return loop;
+  const to = loop.to === undefined ? {} : { to: Math.min(loop.to, maxRate) };
+  return { ...loop, arrivals: "even", ratePerSecond: Math.min(loop.ratePerSecond, maxRate), ...to };
 }
 
 /** The unmeasured phases before the searched one, which prepare the store for it. */
@@ -98,9 +111,12 @@ export class Design {
   readonly #kinds: PlanKinds;
   readonly #stepMs: number;
   readonly #requestsNeeded: number;
+  readonly #maxRate: number | undefined;
 
   /** `given` are thresholds in addition to the plan's. Throws `PlanError` if a step could not evaluate one of them. */
-  constructor(load: Load, given: readonly string[], kinds: PlanKinds, { stepMs, stepMaxMs, maxRate }: StepLimits) {
+  constructor(load: Load, given: readonly string[], kinds: PlanKinds, options: StepLimits) {
+    const { stepMs, stepMaxMs, maxRate = RATE_MAX } = options;
+    this.#maxRate = options.maxRate;
     const { plan, phase } = load;
     const part = isolated(load);
     const known = knownMetrics(part);
@@ -181,7 +197,7 @@ export class Design {
         ...warmUpsOf(this.#load),
         ramp,
         { ...phase, loop: { kind: "open", arrivals, ratePerSecond: rate }, durationMs },
-      ],
+      ].map((one) => this.#limited(one as Phase)),
       faults: faults.map((fault) => (fault.phase === phase.name ? { ...fault, durationMs } : fault)),
       thresholds: [...this.thresholds, OVERLOAD_THRESHOLD],
     };
@@ -189,6 +205,14 @@ export class Design {
     const applicable = defaultChecks(step, this.#kinds);
     const checks = plan.checks.filter((name) => applicable.includes(name));
     return { ...step, checks: checks.length > 0 ? checks : applicable };
+  }
+
+  #limited(phase: Phase): Phase {
+    const loop = limitedTo(phase.loop, this.#maxRate);
+    if (loop.kind === phase.loop.kind) return { ...phase, loop };
+    // At a fixed rate, the throughput is steady from the start.
+    const { untilSteadyMs: _, ...fixed } = phase;
+    return { ...fixed, loop };
   }
 }
 

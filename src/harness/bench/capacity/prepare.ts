@@ -1,10 +1,11 @@
 /** Expands the targets and the grid into searches, and divides the time budget between them. Launches nothing. */
 
 import type { Cell } from "../../model/capacity.ts";
-import { preloadMs } from "../../model/data-set.ts";
-import { RATE_MAX } from "../../model/plan.ts";
+import { isBatched, preloadMs } from "../../model/data-set.ts";
+import { isExternal, type KeySpace } from "../../model/plan.ts";
 import { PlanError } from "../../plan/error.ts";
 import { CELLS_MAX, cellCount, cellsOf, type Varied } from "../../plan/grid.ts";
+import { settingsOf } from "../../plan/workloads.ts";
 import { RUN_OVERHEAD_MS } from "../../run/series/series.ts";
 import type { BenchTarget } from "../target.ts";
 import { choosePhase, Design, rampMs, warmUpsOf } from "./design.ts";
@@ -43,13 +44,15 @@ export interface Prepared {
   readonly phase: string;
   readonly budgetMs: number;
   readonly stepMs: number;
+  readonly maxRate?: number | undefined;
   /** The estimated time of a step outside its measurement. */
   readonly overheadMs: number;
 }
 
 /** Throws `PlanError` if the plan, the thresholds, the grid and the budget do not fit together. */
 export function prepareCapacity(options: CapacityOptions): Prepared {
-  const { targets, varied, thresholds, maxRate = RATE_MAX } = options;
+  const { targets, varied, thresholds, maxRate } = options;
+  if (maxRate !== undefined) targets.forEach(refuseUnlimited);
   const searches = (targets.length * cellCount(varied)) / cellCount(variedPaths(varied));
   if (searches > CELLS_MAX)
     throw new PlanError(`the targets and --vary make ${searches} searches; at most ${CELLS_MAX} are allowed`);
@@ -57,7 +60,7 @@ export function prepareCapacity(options: CapacityOptions): Prepared {
   const phase = choosePhase(plan, options.phase, thresholds);
   const fixedMs = warmUpsOf({ plan, phase }).reduce(
     (sum, { durationMs }) => sum + durationMs,
-    RUN_OVERHEAD_MS + preloadMs(plan.keys),
+    RUN_OVERHEAD_MS + Math.max(preloadMs(plan.keys), pacedPreloadMs(plan.keys, maxRate)),
   );
   const takesMs = (measuredMs: number): number => fixedMs + rampMs(measuredMs) + measuredMs;
   const shortestMs = takesMs(options.stepMs ?? STEP_MS.min);
@@ -85,5 +88,28 @@ export function prepareCapacity(options: CapacityOptions): Prepared {
       }
     }),
   );
-  return { subjects, varied, phase: phase.name, budgetMs, stepMs, overheadMs: takesMs(stepMs) - stepMs };
+  return { subjects, varied, phase: phase.name, budgetMs, stepMs, maxRate, overheadMs: takesMs(stepMs) - stepMs };
+}
+
+/** A batched preload needs a hundredth of the requests, which `preloadMs` covers at any useful limit. */
+function pacedPreloadMs(keys: KeySpace, maxRate = Infinity): number {
+  return keys.preload === true && !isBatched(keys) ? (1000 * keys.count) / maxRate : 0;
+}
+
+/**
+ * Throws `PlanError` if a cluster that others use would get requests that `--max-rate` cannot limit. Their senders
+ * have deadlines of their own, such as a lease's, which a delay would make the store miss.
+ */
+function refuseUnlimited({ plan, registry, access }: BenchTarget): void {
+  if (!isExternal(plan.target) || access.disposable === true) return;
+  const paths = [
+    ...registry.workloads.flatMap((kind) => (settingsOf(plan, kind) === null ? [] : kind.name)),
+    ...(plan.apps === undefined ? [] : ["apps"]),
+    ...(plan.clients.progressEveryMs == null ? [] : ["clients.progressEvery"]),
+    ...(plan.clients.watchAgainEveryMs == null ? [] : ["clients.rewatchEvery"]),
+  ];
+  if (paths.length > 0)
+    throw new PlanError(
+      `--max-rate cannot limit the requests of ${paths.join(" and ")} in the plan ${plan.name}; add ${paths.map((path) => `--set ${path}=null`).join(" ")}`,
+    );
 }

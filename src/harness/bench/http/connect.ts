@@ -49,7 +49,8 @@ export function withOpenCluster<Result>(
   return withCluster({ plan, via, folder: reportsDir }, interruption, async ({ cluster }) => {
     const denial = cluster instanceof ExternalCluster ? await cluster.rights.whyNotKeys("readwrite") : null;
     if (denial !== null) throw new RunError(`${denial}; pass another --user or --prefix`, "environment");
-    const demand = { largestBytes: key.length + valueBytes, isSingleWrite: true };
+    const bytes = key.length + valueBytes;
+    const demand = { largestBytes: bytes, totalBytes: bytes, isSingleWrite: true };
     const guard = await guardQuota(endpoints, access, { demand, log, onFull: log });
     await guard.stop();
     log(`the benchmark's key has the prefix ${keyPrefix}`);

@@ -7,6 +7,7 @@ import type { RunEvent } from "../../model/events.ts";
 import { type EffectiveSettings, ELECTION_TIMEOUT_MS } from "../../plan/effective-settings.ts";
 
 const LEADER_INTERVAL_MS = 100;
+const SPARING_INTERVAL_MS = 1000;
 /** The wait for a leader, in election timeouts of at least the default. A split vote takes several. */
 const WAIT_ELECTIONS = 5;
 
@@ -17,12 +18,21 @@ interface LeaderWatchOptions {
   readonly record: (event: RunEvent) => void;
   /** Whether a restore has replaced the first cluster, whose terms then no longer count. Default: no. */
   readonly isReplaced?: () => boolean;
+  /** Whether to poll rarely, because the rate of requests is limited. Default: no. */
+  readonly isSparing?: boolean;
   /** Stops the polling; `watchLeaders` resolves shortly afterwards. */
   readonly signal: AbortSignal;
 }
 
 /** Records a `leader` event for each term's leader, and an `election` event for each later term seen without one. */
-export async function watchLeaders({ cluster, nowNs, record, isReplaced, signal }: LeaderWatchOptions): Promise<void> {
+export async function watchLeaders({
+  cluster,
+  nowNs,
+  record,
+  isReplaced,
+  isSparing,
+  signal,
+}: LeaderWatchOptions): Promise<void> {
   let knownTerm = 0;
   let electionTerm = 0;
   const onLeaderless = (member: string, term: number): void => {
@@ -44,7 +54,7 @@ export async function watchLeaders({ cluster, nowNs, record, isReplaced, signal 
       knownTerm = leader.term;
       record({ atNs: nowNs(), kind: "leader", ...leader });
     }
-    await delay(LEADER_INTERVAL_MS, undefined, { signal }).catch(() => undefined);
+    await delay(isSparing ? SPARING_INTERVAL_MS : LEADER_INTERVAL_MS, undefined, { signal }).catch(() => undefined);
   }
 }
 

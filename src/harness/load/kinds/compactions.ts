@@ -46,6 +46,7 @@ export const COMPACTIONS: WorkloadKind<Compactions> = {
   requires: ["own-cluster", "compact.keeps"],
   recordsAllWrites: true,
   compacts: true,
+  mostWrites: () => 0,
   async open({ everyMs }, context) {
     const compactor = new Compactor(everyMs, context);
     return {

@@ -16,6 +16,8 @@ export interface ThrottleSettings {
   readonly servedPerSecond: number;
   /** Whether requests are always paced, and not only after a sign of overload. */
   readonly isPaced: boolean;
+  /** The most requests per second, which also paces them always. Default: no limit. */
+  readonly maxRate?: number | undefined;
   readonly deadlineMs: number;
 }
 
@@ -35,13 +37,13 @@ export class Throttle {
   #pacedUntilMs: number;
   #nextRequestMs = 0;
 
-  constructor({ servedPerSecond, isPaced, deadlineMs }: ThrottleSettings, clock: Clock, pauses: Pauses) {
+  constructor({ servedPerSecond, isPaced, maxRate, deadlineMs }: ThrottleSettings, clock: Clock, pauses: Pauses) {
     this.#clock = clock;
     this.#pauses = pauses;
     this.#quickMs = deadlineMs * QUICK_SHARE;
-    this.#intervalMs = 1000 / Math.max(servedPerSecond, PER_SECOND_MIN);
+    this.#intervalMs = 1000 / Math.min(maxRate ?? Infinity, Math.max(servedPerSecond, PER_SECOND_MIN));
     this.#limit = Math.max(IN_FLIGHT_MIN, Math.floor((servedPerSecond * this.#quickMs) / 1000));
-    this.#pacedUntilMs = isPaced ? Number.POSITIVE_INFINITY : 0;
+    this.#pacedUntilMs = isPaced || maxRate !== undefined ? Number.POSITIVE_INFINITY : 0;
   }
 
   /** Runs `attempt` once the limit allows it, in order of arrival. */

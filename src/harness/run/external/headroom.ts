@@ -18,6 +18,8 @@ const HORIZON_WINDOWS = 2;
 export interface Demand {
   /** The largest write, in bytes. */
   readonly largestBytes: number;
+  /** The most that the command may write, in bytes of keys and values. It may be infinite. */
+  readonly totalBytes: number;
   /** The threads that write. Each may send one write beyond the budget. Default: 1. */
   readonly threads?: number | undefined;
   /** The keys that may be deleted at the end, and the length of each. Their tombstones take space too. */

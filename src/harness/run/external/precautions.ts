@@ -1,4 +1,5 @@
 /** What a run does for an external cluster around its load: it tries the user's rights, and guards the quota. */
+
 import { HASHES } from "../../checks/hashes.ts";
 import type { ExternalCluster } from "../../cluster/external-cluster.ts";
 import { expiryOf, whyHandshakeFails } from "../../host/handshake.ts";
@@ -11,9 +12,11 @@ import { hasAnyOperation } from "../../plan/checks.ts";
 import { settingsOf } from "../../plan/workloads.ts";
 import type { Journal } from "../journal.ts";
 import type { Access } from "../launch/launch.ts";
+import type { RunOptions } from "../options.ts";
 import type { LoadedPlan } from "../plan-file.ts";
 import type { Demand } from "./headroom.ts";
 import { guardQuota, type QuotaGuard } from "./quota-guard.ts";
+import { writtenBytesOf } from "./written-bytes.ts";
 
 export interface Precautions {
   /** The plan's own key prefix. All keys stay under it. */
@@ -28,10 +31,10 @@ export interface Precautions {
 
 /**
  * Records the checks for which the user lacks a right, and starts to guard the quota. Rejects with `EnvironmentError`
- * if the user may not send the load, or if the cluster has no room for it.
+ * if the user may not send the load, or if the cluster may have no room for it.
  */
 export async function takePrecautions(
-  loaded: LoadedPlan,
+  loaded: LoadedPlan & Pick<RunOptions, "maxRate" | "seriesBytes">,
   cluster: ExternalCluster,
   access: Access,
   journal: Journal,
@@ -49,7 +52,8 @@ export async function takePrecautions(
     journal.record({ atNs: 0, kind: "check-denied", check: HASHES.name, reason, isDefault: hasDefaultChecks });
   const endpoints = cluster.members.map(({ directClientEndpoint }) => directClientEndpoint);
   const options = {
-    demand: demandOf(plan, cluster.keyPrefix),
+    demand: { ...demandOf(plan, cluster.keyPrefix), totalBytes: loaded.seriesBytes ?? writtenBytesOf(loaded) },
+    isSparing: loaded.maxRate !== undefined,
     log: (text: string) => journal.note(text),
     onFull: (why: string) => journal.endEarly("quota", why),
   };
@@ -74,7 +78,7 @@ function mayWrite({ plan, registry }: LoadedPlan): boolean {
   );
 }
 
-function demandOf({ keys, clients }: Plan, prefix: string): Demand {
+function demandOf({ keys, clients }: Plan, prefix: string): Omit<Demand, "totalBytes"> {
   const { count, keyBytes } = new Keys({ ...keys, prefix });
   return {
     largestBytes: Math.max(keyBytes + maxValueBytes(keys), isBatched(keys) ? BATCH_MAX_BYTES : 0),

@@ -20,6 +20,8 @@ import { type Demand, Headroom } from "./headroom.ts";
 const POLL_MS = { status: 100, metrics: 1000 } as const;
 /** From here on, the writes in flight are named, since they explain the end of a load on a store that looks empty. */
 const NOTABLE_IN_FLIGHT_BYTES = 1e6;
+/** What a load may write to a cluster whose quota is unknown. */
+const UNGUARDED_BYTES_MAX = 4e6;
 const FREE_SPACE = "free space with `etcdctl compact REVISION` and `etcdctl defrag --cluster`";
 const ALARM = `the cluster has the NOSPACE alarm, and rejects all writes; ${FREE_SPACE}, then run \`etcdctl alarm disarm\``;
 
@@ -27,6 +29,10 @@ type SpaceProbe = Pick<MemberProbe, "space" | "close">;
 
 interface GuardOptions {
   readonly demand: Demand;
+  /** Whether the user has confirmed that the cluster may be destroyed. Default: false. */
+  readonly isDisposable?: boolean | undefined;
+  /** Whether to poll rarely, because the rate of requests is limited. Default: false. */
+  readonly isSparing?: boolean;
   readonly log: (text: string) => void;
   /** Called at most once, and must stop the load before it returns. `reason` includes the remedy. */
   readonly onFull: (reason: string) => void;
@@ -48,12 +54,12 @@ interface Watched {
 /** Starts to guard the members at `endpoints`. Rejects as `QuotaGuard.start` does. */
 export async function guardQuota(
   endpoints: readonly string[],
-  { tls, user, quotaBytes }: Access,
+  { tls, user, quotaBytes, disposable }: Access,
   options: GuardOptions,
 ): Promise<QuotaGuard> {
   const login = user && new Login(user);
   const probes = new Map(endpoints.map((url, i) => [url, new MemberProbe(url, new Prng(i), { tls, login })]));
-  const guard = new QuotaGuard(probes, nodeClock, options);
+  const guard = new QuotaGuard(probes, nodeClock, { ...options, isDisposable: disposable });
   await guard.start(quotaBytes);
   return guard;
 }
@@ -82,18 +88,25 @@ export class QuotaGuard {
 
   /**
    * Reads the quotas, and watches the members until `stop`. `statedBytes` is the user's quota, which may lower a
-   * reported one. Rejects with `EnvironmentError` if the load has no room; nothing stays open then.
+   * reported one. Rejects with `EnvironmentError` if the load may have no room; nothing stays open then.
    */
   async start(statedBytes: number | undefined): Promise<void> {
     const { demand, log } = this.#options;
-    this.#members = await Promise.all([...this.#probes].map((one) => inspect(...one, statedBytes, demand)));
-    for (const note of new Set(this.#members.flatMap(notesOn))) log(note);
+    const inspected = await Promise.all([...this.#probes].map((one) => inspect(...one)));
+    // A member that is down, or that hides its quota, most likely has that of the others.
+    const reported = inspected.flatMap(({ reportedBytes }) => reportedBytes ?? []);
+    const lowest = reported.length === 0 ? undefined : Math.min(...reported);
+    this.#members = inspected.map(({ reportedBytes = lowest, ...member }) => {
+      const quota = quotaOf(reportedBytes, statedBytes, member.space.sizeBytes ?? 0);
+      return { ...member, ...quota, headroom: new Headroom(quota.quotaBytes, demand), limitBytes: Infinity };
+    });
     for (const member of this.#members) {
       const refusal = this.#admit(member);
       if (refusal === null) continue;
       this.#close();
       throw new EnvironmentError(refusal);
     }
+    for (const note of new Set(this.#members.flatMap(notesOn))) log(note);
     for (const member of this.#members) void this.#watch(member);
   }
 
@@ -117,8 +130,10 @@ export class QuotaGuard {
   #admit(member: Watched): string | null {
     const { headroom, space } = member;
     const { sizeBytes = 0, inUseBytes = sizeBytes, hasAlarm } = space;
-    const { preloadBytes = 0 } = this.#options.demand;
+    const { preloadBytes = 0, totalBytes } = this.#options.demand;
     if (hasAlarm) return ALARM;
+    if (member.origin === "assumed" && totalBytes > UNGUARDED_BYTES_MAX && this.#options.isDisposable !== true)
+      return unknownQuotaText(totalBytes);
     const limit = headroom.limitAfter(this.#clock.monotonicMs(), sizeBytes, this.budget);
     if (limit === null) return `the cluster has too little room for these writes: ${usageText(member)}`;
     if (!headroom.fitsPreload(inUseBytes))
@@ -142,7 +157,7 @@ export class QuotaGuard {
         this.#setLimit(member, limit ?? 0);
         if (limit === null) this.#end();
       }
-      await pause(this.#clock, POLL_MS[source], signal);
+      await pause(this.#clock, POLL_MS[this.#options.isSparing ? "metrics" : source], signal);
     }
   }
 
@@ -172,17 +187,18 @@ export class QuotaGuard {
 async function inspect(
   endpoint: string,
   probe: SpaceProbe,
-  statedBytes: number | undefined,
-  demand: Demand,
-): Promise<Watched> {
+): Promise<Pick<Watched, "endpoint" | "probe" | "source" | "space"> & { readonly reportedBytes: number | undefined }> {
   const status = (await probe.space("status")) ?? {};
   const isComplete = status.sizeBytes !== undefined && status.quotaBytes !== undefined;
   const readings = { status, metrics: isComplete ? {} : ((await probe.space("metrics")) ?? {}) };
   const source = (["status", "metrics"] as const).find((name) => readings[name].sizeBytes !== undefined) ?? null;
   const space = { ...status, ...readings[source ?? "status"] };
-  const quota = quotaOf(status.quotaBytes ?? readings.metrics.quotaBytes, statedBytes, space.sizeBytes ?? 0);
-  const headroom = new Headroom(quota.quotaBytes, demand);
-  return { endpoint, probe, source, ...quota, headroom, space, limitBytes: Number.POSITIVE_INFINITY };
+  return { endpoint, probe, source, space, reportedBytes: status.quotaBytes ?? readings.metrics.quotaBytes };
+}
+
+function unknownQuotaText(totalBytes: number): string {
+  const amount = Number.isFinite(totalBytes) ? `up to ${formatBytes(totalBytes)}` : "an unknown amount";
+  return `the cluster does not report its quota, and the load may write ${amount}, which could leave it read-only; pass --quota SIZE, or --quota none if it has no quota`;
 }
 
 function quotaOf(

@@ -86,6 +86,8 @@ export interface LoadContext {
   readonly isProfiled?: boolean;
   /** Whether the run is one of many short ones, as in a hunt. Default: false. */
   readonly isTrial?: boolean;
+  /** See `RunOptions`. */
+  readonly maxRate?: number | undefined;
   /** Takes the place of the first phase, which must be the only one, and of its faults. */
   readonly session?: ((session: Session) => Promise<void>) | undefined;
   /** Awaited before each phase, with its faults in place, and after the last, so that two loads can keep in step. */
@@ -135,7 +137,7 @@ function earlyEnds(journal: Journal): Record<"onLimit" | "onShortfall", (text: s
 }
 
 async function driveLoad(context: LoadContext): Promise<LoadResult> {
-  const { plan, cluster, prng, signal, journal } = context;
+  const { plan, cluster, prng, signal, journal, maxRate } = context;
   journal.startLoad();
   const { originMs, nowNs } = journal;
   const meter = new ServerMeter({ cluster, clock: nodeClock, nowNs, scrapeEveryMs: context.scrapeEveryMs });
@@ -180,6 +182,7 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
       logins: cluster.logins,
       writeBudget: context.precautions?.guard?.budget,
       rootPrefix: context.precautions?.rootPrefix,
+      maxRate,
       clock: nodeClock,
       originMs,
       prng: prng.fork(),
@@ -205,8 +208,7 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
     watchingEnd.abort();
     await observer?.close();
     await host.stop();
-    await meter.stop();
-    await watching;
+    await Promise.all([meter.stop(), watching]);
     driver?.close();
     context.progress.end();
   }
@@ -220,7 +222,7 @@ function requestDumps({ cluster, journal, logs }: LoadContext, { recorder }: Loa
 
 /** Records leaders, snapshot transfers and members that have caught up, until `signal` aborts. */
 async function watchMembers(
-  { plan, cluster, journal: { nowNs }, recordsSnapshots }: LoadContext,
+  { plan, cluster, journal: { nowNs }, recordsSnapshots, maxRate }: LoadContext,
   availability: Availability,
   record: (event: RunEvent) => void,
   isReplaced: () => boolean,
@@ -234,7 +236,7 @@ async function watchMembers(
   const usesRevisions = role?.mayLose !== undefined && !isRaftGroup(role);
   const positions = usesRevisions ? { appliedIndexes: () => cluster.revisions() } : cluster;
   await Promise.all([
-    watchLeaders({ cluster, nowNs, record, isReplaced, signal }),
+    watchLeaders({ cluster, nowNs, record, isReplaced, isSparing: maxRate !== undefined, signal }),
     watchCatchUp({ cluster: positions, availability, record, clock: nodeClock, nowNs }, signal),
     awaitsSnapshot && cluster.launched !== null && watchSnapshots({ cluster: cluster.launched, nowNs, record, signal }),
   ]);

@@ -19,7 +19,7 @@ const [GOOD, BROKEN, BAD] = LINE;
 
 function bisectionOf(folder: string, result: object, ends: object = {}): Bisection {
   const builds = { c1: { title: BROKEN?.title, observations: [{ kind: "unbuildable", reason: "a syntax error" }] } };
-  const series = { context: { interruption: { by: null } } };
+  const series = { fullDisk: null, context: { interruption: { by: null } } };
   const targetOf = ({ id }: Revision) => ({ kind: "ts", source: { kind: "git", repository: ".", revision: id } });
   const { countShown, summarize } = FailureSymptom.prototype;
   return {

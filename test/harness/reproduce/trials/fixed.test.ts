@@ -10,6 +10,7 @@ import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { type FixedResult, testFix, verifyFix } from "../../../../src/harness/reproduce/trials/fixed.ts";
 import { changedTest } from "../../../../src/harness/reproduce/trials/same-test.ts";
 import { type Trial, trialOf } from "../../../../src/harness/reproduce/trials/trial.ts";
+import { Series } from "../../../../src/harness/run/series/series.ts";
 import type { Rate } from "../../../../src/harness/stats/binomial.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
 import { FakeContext } from "../../run/series/series-context.ts";
@@ -70,7 +71,7 @@ test("three folders are kept of the runs whose failure a stall excused, and thos
   };
   const plan = { target: { kind: "ts" } };
   const known = { failure: EXPIRY, oldRate: { failed: 3, runs: 20 } };
-  await verifyFix({ old: plan, new: plan }, known, { run, series: { context: new FakeContext() } });
+  await verifyFix({ old: plan, new: plan }, known, { run, series: new Series(new FakeContext()) });
   assert.deepEqual(readdirSync(out).sort(), ["1", "2", "3", "6", "7"]);
 });
 

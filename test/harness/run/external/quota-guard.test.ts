@@ -10,7 +10,7 @@ import { type Demand, Headroom } from "../../../../src/harness/run/external/head
 import { QuotaGuard } from "../../../../src/harness/run/external/quota-guard.ts";
 
 const MB = 1e6;
-const SMALL: Demand = { largestBytes: 100 };
+const SMALL: Demand = { largestBytes: 100, totalBytes: 100 };
 const IDLE = { sentBytes: 0, endedBytes: 0, writes: 0 };
 
 type Member = { status?: Space; metrics?: Space };
@@ -62,6 +62,14 @@ test("the quota is the reported or a lower stated one, or else etcd's default un
   const larger = await started(t, [{ status: { sizeBytes: 3000 * MB } }]);
   larger.guard.budget.send(10_000 * MB);
   assert.match(larger.lines.join("\n"), /^.*nothing keeps the load from filling it.*$/);
+});
+
+test("a load that may write over 4 MB needs a quota, which another member or the user may give", async (t) => {
+  const large = { ...SMALL, totalBytes: 5 * MB };
+  await assert.rejects(started(t, [{}], large), /up to 5.00 MB.*--quota SIZE, or --quota none/);
+  await started(t, [{}, using(1)], large);
+  await started(t, [{}], large, Infinity);
+  await started(t, [{}], { ...SMALL, totalBytes: 4 * MB });
 });
 
 test("an alarm that the last writes have raised is named with its remedy, even if a member is down", async (t) => {

@@ -81,6 +81,8 @@ export const API: WorkloadKind<ApiPlan> = {
     const callBytes = (ratePerSecond + PROBES_PER_SECOND) * CALL_BYTES;
     return { callBytes, customBytes: PROBES_PER_SECOND * ATTEMPT_BYTES };
   },
+  // A transaction may write several keys, but other requests write none.
+  mostWrites: ({ ratePerSecond }, seconds) => ratePerSecond * seconds,
   ranges: {
     weight: 1.5,
     settings(draw) {

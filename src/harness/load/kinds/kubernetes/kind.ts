@@ -101,6 +101,9 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
   // The first API server may replace its lease in every round, and no lease ends during the run.
   mostLeases: ({ listEveryMs = LEASE_CHECK_EVERY_MS }, plan) =>
     hasOperation(plan, "update") ? loadDurationMs(plan) / listEveryMs : 1,
+  // The operation mix writes the objects. An API server adds only a few keys of its own in each round.
+  mostWrites: ({ apiServers, listEveryMs = LEASE_CHECK_EVERY_MS }, seconds) =>
+    (4 * apiServers * seconds * 1000) / listEveryMs,
   readDeadlineMs: ({ listDeadlineMs }) => listDeadlineMs,
   needsCompactRecords: ({ keys }) => keys.count > FULL_LIST_KEYS_MAX,
   ranges: {

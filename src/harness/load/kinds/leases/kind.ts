@@ -109,6 +109,9 @@ export const LEASES: WorkloadKind<LeasePlan> = {
     const replacements = (count * 1000) / replaceEveryMs;
     return { leaseRecords: keepalives + replacements * RECORDS_PER_REPLACEMENT };
   },
+  // Each lease has a key, which is put and deleted. The abandoned lease is replaced less than once a second.
+  mostWrites: ({ count, replaceEveryMs = Number.POSITIVE_INFINITY }, seconds) =>
+    2 * (count + seconds + (count * seconds * 1000) / replaceEveryMs),
   mostLeases: ({ count, abandon = true }) => count + Number(abandon),
   validate: ({ via }, { members }) =>
     via === "followers" && members === 1

@@ -68,6 +68,11 @@ function turnsPerSecond({ clients, names, holdMs }: LockPlan): number {
   return (Math.min(clients, names) * 1000) / holdMs;
 }
 
+/** A turn creates its key, writes under it, and deletes it. */
+function mostWrites(settings: LockPlan, seconds: number): number {
+  return 3 * (settings.clients + turnsPerSecond(settings) * seconds);
+}
+
 /** Each turn has a lease of its own. */
 function recordsOfTurns(settings: LockPlan, perTurn: number): Partial<Amounts> {
   const turns = turnsPerSecond(settings);
@@ -94,6 +99,7 @@ export const LOCKS: WorkloadKind<LockPlan> = {
   requires: ["etcd-api", ...SESSION, "lock.unlock"],
   recordsPerSecond: (settings) => recordsOfTurns(settings, RECORDS_PER_TURN.lock),
   mostLeases,
+  mostWrites,
   validate: (_, plan) => validate("locks", plan),
   open: async (plan, context) => workloadOf(new Locks(plan, context)),
 };
@@ -108,6 +114,7 @@ export const CAMPAIGNS: WorkloadKind<LockPlan> = {
   recordsPerSecond: (settings, { members }) =>
     recordsOfTurns(settings, RECORDS_PER_TURN.campaign + members * RECORDS_PER_TURN.observer),
   mostLeases,
+  mostWrites,
   validate: (_, plan) => validate("campaigns", plan),
   open: async (plan, context) => workloadOf(new Campaigns(plan, context)),
 };

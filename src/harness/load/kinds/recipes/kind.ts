@@ -50,6 +50,8 @@ export const RECIPES: WorkloadKind<RecipePlan> = {
     "range.revision-filters",
     "watch.history",
   ],
+  // In each turn, a client creates a key, writes under it, and deletes it.
+  mostWrites: ({ clients, holdMs }, seconds) => (3 * clients * seconds * 1000) / holdMs,
   // Each client has one session.
   mostLeases: ({ clients }) => clients,
   validate(_, plan) {
