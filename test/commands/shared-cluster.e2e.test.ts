@@ -81,8 +81,7 @@ test("every command refuses a large load before its first write, if the quota is
     assert.equal(code, 69, stderr + stdout);
     assert.match(stderr + stdout, REFUSAL);
   }
-  const puts = requests.filter(({ path }) => path.endsWith("/Put")).length;
-  assert.ok(puts <= 1, "only conformance writes, to try its rights");
+  assert.equal(requests.filter(({ path }) => /\/(Put|Txn)$/.test(path)).length, 0);
   const { stdout } = await run("run", ...small, "--json");
   assert.ok("samples" in JSON.parse(stdout), "a small plan needs no quota");
 });

@@ -35,7 +35,7 @@ export class EnvironmentError extends Error {
 }
 
 /** What the evidence of an error has besides its message. */
-export interface ErrorFacts {
+interface ErrorFacts {
   readonly missing?: Prerequisite;
   readonly advice?: string;
   readonly isOfPreviousBuild?: true;

@@ -1,4 +1,5 @@
 /** What a run takes and returns, whether it executes here or in a pod. */
+
 import type { RunEvent } from "../model/events.ts";
 import type { KubernetesOptions } from "../model/kubernetes.ts";
 import type { Plan } from "../model/plan.ts";
@@ -8,12 +9,13 @@ import type { Verdict } from "../model/verdict.ts";
 import type { Registry } from "../registry.ts";
 import type { LiveRun } from "../report/prometheus.ts";
 import type { LeaseEvidence } from "../report/run/lease-evidence.ts";
+import type { LoadLimits } from "./external/precautions.ts";
 import type { Interruption, Progress } from "./hooks.ts";
 import type { Access } from "./launch/launch.ts";
 import type { Runtime, RuntimeOptions } from "./launch/model.ts";
 import type { LoadContext, Session } from "./observe/load.ts";
 
-export interface RunOptions {
+export interface RunOptions extends LoadLimits {
   readonly plan: Plan;
   /** The registry that the plan was parsed with. */
   readonly registry: Registry;
@@ -42,13 +44,6 @@ export interface RunOptions {
    * and the run ends without settling at the first event that `endsAt`.
    */
   readonly trial?: { readonly endsAt: (event: RunEvent) => boolean };
-  /**
-   * The most requests per second outside the phases, whose rates the plan sets. The members' status is then polled
-   * less often too. Default: no limit.
-   */
-  readonly maxRate?: number | undefined;
-  /** What the command may write in all, in bytes, if this run is one of several on a cluster. Default: this run's. */
-  readonly seriesBytes?: number | undefined;
   /** Whether to write the metrics and time series as CSV files too. Default: false. */
   readonly csv?: boolean | undefined;
   /** Called before the first request, with a view of the load that stays current. Not called for a run in pods. */

@@ -66,7 +66,7 @@ export function choosePhase(plan: Plan, name: string | undefined, given: readonl
   return candidates.toSorted((a, b) => count(b, given) - count(a, given) || count(b, own) - count(a, own))[0] as Phase;
 }
 
-/** The loop at a rate that exceeds `maxRate` in no second: a closed loop gets that rate, and arrivals near it are even. */
+/** Keeps each second within `maxRate`: a closed loop gets that rate, and arrivals near it become even. */
 function limitedTo(loop: Phase["loop"], maxRate: number | undefined): Phase["loop"] {
   if (maxRate === undefined) return loop;
   if (loop.kind === "closed") return { kind: "open", arrivals: "even", ratePerSecond: maxRate };

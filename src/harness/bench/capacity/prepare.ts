@@ -106,7 +106,7 @@ function refuseUnlimited({ plan, registry, access }: BenchTarget): void {
     ...registry.workloads.flatMap((kind) => (settingsOf(plan, kind) === null ? [] : kind.name)),
     ...(plan.apps === undefined ? [] : ["apps"]),
     ...(plan.clients.progressEveryMs == null ? [] : ["clients.progressEvery"]),
-    ...(plan.clients.watchAgainEveryMs == null ? [] : ["clients.rewatchEvery"]),
+    ...(plan.clients.rewatchEveryMs == null ? [] : ["clients.rewatchEvery"]),
   ];
   if (paths.length > 0)
     throw new PlanError(

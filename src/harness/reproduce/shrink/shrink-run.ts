@@ -169,7 +169,7 @@ export async function shrinkWith(
     const shrunk = found && meter ? await meter.complete(found, (control, label) => run(control, label, true)) : found;
     const onStock = shrunk && stockPlan(shrunk.plan, registry);
     const stock = onStock && (await tryOnStock(onStock, failure, { series, registry, run }));
-    const result = shrunk && { ...shrunk, ...(stock === null ? {} : { stock }), ...(doubt && { doubt: doubt.summary }) };
+    const result = shrunk && { ...shrunk, ...(stock && { stock }), ...(doubt && { doubt: doubt.summary }) };
     const saved = result && (await saveAnswer(result));
     const { writeReport } = await import("../../report/run/write.ts");
     for (const keptFolder of kept.folders) {

@@ -12,11 +12,20 @@ import { hasAnyOperation } from "../../plan/checks.ts";
 import { settingsOf } from "../../plan/workloads.ts";
 import type { Journal } from "../journal.ts";
 import type { Access } from "../launch/launch.ts";
-import type { RunOptions } from "../options.ts";
 import type { LoadedPlan } from "../plan-file.ts";
 import type { Demand } from "./headroom.ts";
 import { guardQuota, type QuotaGuard } from "./quota-guard.ts";
 import { writtenBytesOf } from "./written-bytes.ts";
+
+export interface LoadLimits {
+  /**
+   * The most requests per second outside the phases, whose rates the plan sets. The members' status is then polled
+   * less often too. Default: no limit.
+   */
+  readonly maxRate?: number | undefined;
+  /** What the command may write in all, in bytes, if this run is one of several on a cluster. Default: this run's. */
+  readonly seriesBytes?: number | undefined;
+}
 
 export interface Precautions {
   /** The plan's own key prefix. All keys stay under it. */
@@ -34,7 +43,7 @@ export interface Precautions {
  * if the user may not send the load, or if the cluster may have no room for it.
  */
 export async function takePrecautions(
-  loaded: LoadedPlan & Pick<RunOptions, "maxRate" | "seriesBytes">,
+  loaded: LoadedPlan & LoadLimits,
   cluster: ExternalCluster,
   access: Access,
   journal: Journal,

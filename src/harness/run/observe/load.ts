@@ -86,7 +86,7 @@ export interface LoadContext {
   readonly isProfiled?: boolean;
   /** Whether the run is one of many short ones, as in a hunt. Default: false. */
   readonly isTrial?: boolean;
-  /** See `RunOptions`. */
+  /** See `LoadLimits`. */
   readonly maxRate?: number | undefined;
   /** Takes the place of the first phase, which must be the only one, and of its faults. */
   readonly session?: ((session: Session) => Promise<void>) | undefined;

@@ -1,7 +1,7 @@
 /**
  * The series runner, shared by everything that runs plans more than once. It owns the seeds, the time budget, stopping
- * on an interrupt or a full disk, how many runs execute at a time, the progress label, and what becomes of a run that ends in an
- * error.
+ * on an interrupt or a full disk, how many runs execute at a time, the progress label, and what becomes of a run that
+ * ends in an error.
  */
 
 import { EXIT, factsOfError, isFullDisk } from "../../model/exit.ts";
