@@ -101,7 +101,7 @@ test("the time of an accepted regression may be written as YAML and `date` write
 test("at most 30 metrics are tracked over all plans", async () => {
   const plans = ["steady", "reads", "short", "quickstart"].map((plan) => `  - ${plan}\n`).join("");
   const metrics = ["put", "get-linearizable", "get-serializable"].flatMap((one) =>
-    ["p50", "p99", "rate"].map((measure) => `${one}.steady.${measure}`),
+    ["p50", "p99", "throughput"].map((measure) => `${one}.steady.${measure}`),
   );
   const text = `name: own\nbudget: 5m\nplans:\n${plans}metrics: [${metrics.join(", ")}]\n`;
   assert.match(await errorOf(text), /metrics: 36 metrics over all plans, but at most 30 can be tracked/);

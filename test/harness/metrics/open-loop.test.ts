@@ -110,7 +110,7 @@ test("a limit on it is a limit on the compared phase, and replaces that phase's 
 
 test("a threshold on run gets a warning only if a closed loop can dilute it", () => {
   const said = (text: string) => thresholdWarnings({ ...PLAN, thresholds: [text] }, BUILT_IN).join();
-  for (const limit of ["errors < 5%", "rate > 1/s", "mean < 1s", "p75 < 1s"])
+  for (const limit of ["errors < 5%", "throughput > 1/s", "mean < 1s", "p75 < 1s"])
     assert.match(said(`put.run.${limit}`), /closed-loop phase peak.*use put.open-loop./);
   for (const limit of ["max < 1s", "outage < 1s", "errors <= 0%", "errors <= 100%"])
     assert.equal(said(`put.run.${limit}`), "");
