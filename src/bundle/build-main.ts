@@ -56,9 +56,10 @@ const TRIMMED: Readonly<Record<string, string>> = {
 const TESTCONTAINERS_FILE = join(ROOT, "dist/src/harness/runtimes/docker/engine/testcontainers.bundle.cjs");
 /**
  * What testcontainers loads for features that the harness never uses, some of it native: SSH (the harness relays a
- * remote engine to a local socket), and gRPC for BuildKit (it uses the classic builder).
+ * remote engine to a local socket), gRPC for BuildKit (it uses the classic builder), undici for waiting on an HTTP
+ * port, and yaml for Compose files.
  */
-const UNUSED_BY_HARNESS = /^(ssh2|ssh-remote-port-forward|protobufjs|@grpc\/.*)$/;
+const UNUSED_BY_HARNESS = /^(ssh2|ssh-remote-port-forward|protobufjs|@grpc\/.*|undici|yaml)$/;
 
 /** Adapts ES modules to a script, through the `Host` of run.ts. */
 const AS_SCRIPT: Plugin = {
@@ -72,6 +73,8 @@ const AS_SCRIPT: Plugin = {
       if (kind !== "dynamic-import" || !UNBUNDLED[relative(ROOT, importer)]?.test(path)) return null;
       return { path: locate(join(resolveDir, path))[0] as string, namespace: "on-demand" };
     });
+    // zod exports its messages in dozens of languages. It imports the English ones directly.
+    plugin.onLoad({ filter: /node_modules\/zod\/v4\/locales\/index\.js$/ }, () => ({ contents: "export {};" }));
     // A package that is imported on demand stays outside. `import()` resolves to what a module's `then` yields.
     plugin.onLoad({ filter: /./, namespace: "on-demand" }, ({ path }) => ({
       contents: `export const then = (...ends) => bundleHost.import(${JSON.stringify(path)}).then(...ends);`,
@@ -148,6 +151,8 @@ async function writeTestcontainers(): Promise<readonly string[]> {
     platform: "node",
     format: "cjs",
     target: "node20.19",
+    minifyWhitespace: true,
+    lineLimit: 200,
     plugins: [withoutUnused],
     metafile: true,
     write: false,

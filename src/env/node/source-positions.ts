@@ -4,7 +4,8 @@
  *
  * The table has the number of the bundle's lines; the offset of each line's first row, and then the size of all rows;
  * the rows in the bundle's order; and the source files as JSON, relative to the bundle. A row is a mapping's `column`,
- * `source`, `sourceLine` and `sourceColumn` as varints, because the tables are megabytes of the installed package.
+ * `source`, `sourceLine` and `sourceColumn` as varints, because the tables are megabytes of the installed package. For
+ * the same reason, `source` and `sourceLine` are XORed with those of the line's previous row, which they mostly equal.
  */
 import { readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
@@ -38,9 +39,15 @@ export function positionsFile(bundle: string): string {
 export function encodePositions(sources: readonly string[], mappings: readonly Mapping[]): Uint8Array {
   const offsets = [0];
   const rows: number[] = [];
-  for (const { line, column, source, sourceLine, sourceColumn } of mappings) {
+  for (const [index, { line, column, source, sourceLine, sourceColumn }] of mappings.entries()) {
+    const previous = mappings[index - 1]?.line === line ? mappings[index - 1] : undefined;
     while (offsets.length <= line) offsets.push(rows.length);
-    for (let value of [column, source, sourceLine, sourceColumn]) {
+    for (let value of [
+      column,
+      source ^ (previous?.source ?? 0),
+      sourceLine ^ (previous?.sourceLine ?? 0),
+      sourceColumn,
+    ]) {
       for (; value >= CONTINUES; value >>>= 7) rows.push((value % CONTINUES) + CONTINUES);
       rows.push(value);
     }
@@ -90,7 +97,13 @@ function mappingAt({ offsets, rows }: Table, line: number, column: number): Mapp
   };
   let found: Mapping | undefined;
   while (at < end) {
-    const row = { line, column: varint(), source: varint(), sourceLine: varint(), sourceColumn: varint() };
+    const row = {
+      line,
+      column: varint(),
+      source: varint() ^ (found?.source ?? 0),
+      sourceLine: varint() ^ (found?.sourceLine ?? 0),
+      sourceColumn: varint(),
+    };
     if (row.column > column) break;
     found = row;
   }

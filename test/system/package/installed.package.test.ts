@@ -209,7 +209,11 @@ test("testcontainers works from its bundle alone, which comes with the licence o
   const read = (name: string): string => readFileSync(join(engine, `testcontainers.bundle.cjs${name}`), "utf8");
   const licences = read(".licenses.txt");
   const bundled = new Set(
-    [...read("").matchAll(/^\/\/ .*node_modules\/((?:@[^/]+\/)?[^/]+)/gm)].map(([, name]) => name),
+    [
+      ...read("")
+        .replaceAll("\\\n", "")
+        .matchAll(/"[^"]*node_modules\/((?:@[^/]+\/)?[^/]+)[^"]*"\(/g),
+    ].map(([, name]) => name),
   );
   assert.ok(bundled.has("dockerode"));
   for (const name of bundled) assert.ok(licences.includes(`===== ${name} `), name);
