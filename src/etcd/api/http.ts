@@ -45,11 +45,17 @@ function versions({ status: { downgradeTarget } }: MemberBackend): object {
   };
 }
 
+/** `/debug/vars` needs no login, so it must not give away the one for the discovery service. */
+function withoutLogin(argument: string, previous = ""): string {
+  if (/^--?discovery-(user|password)$/.test(previous)) return "***";
+  return argument.replace(/^(--?discovery-(?:user|password)=).*/s, "$1***");
+}
+
 /** Builds `/debug/vars` in the format of Go's expvar, with the fields that have a Node.js equivalent. */
 function variables({ status }: MemberBackend, { commandLine, filesMax }: ProcessStats): object {
   const { rss, heapTotal, heapUsed } = process.memoryUsage();
   return {
-    cmdline: commandLine,
+    cmdline: commandLine.map((each, i) => withoutLogin(each, commandLine[i - 1])),
     file_descriptor_limit: filesMax,
     memstats: { Sys: rss, HeapSys: heapTotal, HeapAlloc: heapUsed },
     "raft.status": {

@@ -54,7 +54,12 @@ export const STATUS: MemberStatus = {
   proposalsFailedTotal: 1,
 };
 
-export const PROCESS: ProcessStats = { startedSeconds: 1, commandLine: ["etcd-ts"], openFiles: 5, filesMax: 1024 };
+export const PROCESS: ProcessStats = {
+  startedSeconds: 1,
+  commandLine: ["etcd-ts", "--discovery-user", "name:secret", "-discovery-password=secret", "--name=n1"],
+  openFiles: 5,
+  filesMax: 1024,
+};
 
 export interface FakeMember {
   requests: RequestBackend;

@@ -151,6 +151,7 @@ test("/version, /debug/vars, /metrics, and unknown paths and methods", async (co
   assert.match(await served.http("GET /nothing"), /^HTTP\/1.1 404 [\s\S]*404 page not found\n$/);
   assert.match(await served.http("POST /health"), /^HTTP\/1.1 405 [\s\S]*allow: GET/);
   const variables = await served.http("GET /debug/vars");
+  assert.match(variables, /"cmdline":\["etcd-ts","--discovery-user","\*{3}","-discovery-password=\*{3}","--name=n1"\]/);
   assert.deepEqual(JSON.parse(variables.slice(variables.indexOf("{")))["raft.status"], {
     id: "7",
     term: 3,
