@@ -71,12 +71,17 @@ export function raceBuildFlags(member: MemberSettings): readonly string[] {
   return goEtcdFlags({ ...member, extraFlags: [...cost, ...member.extraFlags] });
 }
 
+/** The variables with which etcdctl finds a cluster, and logs in to it. */
+const ETCDCTL_ACCESS = /^ETCDCTL_(ENDPOINTS?|PEERS|DISCOVERY_|USER|PASSWORD|AUTH_JWT_TOKEN|CA|CERT|KEY$|KEY_FILE)/;
+
 /**
- * The environment for a member, without ETCD_* and GOFAIL_* variables: settings meant for another etcd must not
- * configure the one under test.
+ * The environment for a member or an application. Settings that are meant for another etcd must not configure the one
+ * under test, and a script's etcdctl must not reach the cluster that the user's shell is set up for.
  */
 export function memberEnvironment(environment: NodeJS.ProcessEnv = process.env): NodeJS.ProcessEnv {
-  const kept = Object.entries(environment).filter(([name]) => !/^(ETCD|GOFAIL)_/.test(name));
+  const kept = Object.entries(environment).filter(
+    ([name]) => !/^(ETCD|GOFAIL)_/.test(name) && !ETCDCTL_ACCESS.test(name),
+  );
   return { ...Object.fromEntries(kept), ...architectureOptIn(environment) };
 }
 

@@ -113,7 +113,7 @@ const role = z.strictObject({
     )
     .optional(),
   environment: variables.describe(
-    "Variables for the role's commands. They also inherit faultline's own, except `ETCD_*`.",
+    "Variables for the role's commands. They also inherit faultline's own, except `ETCD_*` and etcdctl's endpoints and credentials.",
   ),
   path: searchPath,
   user: userName
