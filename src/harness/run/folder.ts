@@ -18,6 +18,12 @@ export function makeRunFolder(reportsDir: string, label: string, startedAt: Date
   return makeFolder(reportsDir, `${folderStamp(startedAt)}-${label}`);
 }
 
+/** Whether `makeRunFolder` could have given this name to a folder with the label. */
+export function isRunFolderName(name: string, label: string): boolean {
+  const rest = /^\d{8}-\d{6}-(.*)$/.exec(name)?.[1];
+  return rest === label || rest?.replace(/-\d+$/, "") === label;
+}
+
 /** The time in UTC as a run folder's name starts with it, such as `20261122-170212`. */
 export function folderStamp(time: Date): string {
   return time.toISOString().replace(/[-:]/g, "").replace("T", "-").slice(0, 15);

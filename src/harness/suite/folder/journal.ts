@@ -6,6 +6,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { type OwnerState, stateOf, thisProcess } from "../../host/owner.ts";
 import { EXIT, isFullDisk, isSystemError } from "../../model/exit.ts";
 import { RunError } from "../../run/error.ts";
+import { isRunFolderName } from "../../run/folder.ts";
 import { redact } from "../../secrets/known.ts";
 import { type ConfinedPath, findConfined, requireConfined } from "../../stored/confined-path.ts";
 import { parseAppended } from "../../stored/formats/format.ts";
@@ -103,10 +104,14 @@ export function addHost(folder: string, machine: JournalHeader["machine"]): void
   append(folder, { type: "host", machine });
 }
 
-/** The journals of a suite's runs whose folders still exist, oldest first. */
+/**
+ * The journals of a suite's runs whose folders still exist, oldest first. A folder that the user has renamed or copied
+ * is the user's own, and is neither resumed nor deleted.
+ */
 export function readJournals(reportsDir: string, suite: string): readonly SuiteJournal[] {
   if (!existsSync(reportsDir)) return [];
   return readdirSync(reportsDir)
+    .filter((name) => isRunFolderName(name, suite))
     .sort()
     .flatMap((name) => readJournal(reportsDir, name) ?? [])
     .filter(({ header }) => header.suite === suite);

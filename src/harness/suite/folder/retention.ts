@@ -73,11 +73,17 @@ export function pruneSuiteRuns(
   for (const line of leftAlone("the suite run", doubtful)) log(line);
   const journals = all.filter((journal) => !mayRunElsewhere(journal));
   // A running suite run need not be the newest: another job may have started and ended since.
-  const expired = journals.slice(0, -keep.suiteRuns).filter(({ owner }) => owner !== "running");
+  const old = journals.slice(0, -keep.suiteRuns).filter(({ owner }) => owner !== "running");
+  const expired = old.filter(({ folder, attempts }) => !attempts.some((attempt) => wasShrunk(folder, attempt)));
   for (const { folder } of expired)
     remove({ path: folder, bytes: allocatedBytes(filesIn(folder)), limit: "suiteRuns" });
   const kept = journals.filter((journal) => !expired.includes(journal));
   for (const deletion of deletionsOf(kept.flatMap(runsIn), keep)) remove(deletion);
+}
+
+/** A suite shrinks only the runs inside a hunt's folder, so this plan is the result of the user's own search. */
+function wasShrunk(suiteRun: ConfinedPath, { folder }: Attempt): boolean {
+  return folder !== null && findConfined(suiteRun, `${folder}/${RUN_FILES.shrunkPlan}`, "file") !== null;
 }
 
 function mayRunElsewhere({ owner, modifiedMs }: SuiteJournal): boolean {
@@ -132,7 +138,7 @@ export function deletionsOf(runs: readonly KeptRun[], { failuresPerKind, totalBy
 function runsIn({ folder, attempts }: SuiteJournal): readonly KeptRun[] {
   return attempts.flatMap((attempt) => {
     const path = attempt.folder === null ? null : findConfined(folder, attempt.folder, "folder");
-    if (path === null) return [];
+    if (path === null || wasShrunk(folder, attempt)) return [];
     const files = filesIn(path);
     const bulk = [...groupBy(files, (file) => bulkPartOf(relative(path, file)))]
       .filter(([part]) => part !== "")

@@ -111,7 +111,7 @@ test("a suite run that an earlier release began is resumed with the sources of i
   const attempt = { ...runs[0], part: "plans", tookMs: 1, folder: null, missed: [], evidence };
   const reports = folderWith(t, "history.jsonl");
   const begun = folderWith(t, JOURNAL_FILE, { type: "night", ...header }, { type: "run", ...attempt });
-  cpSync(begun, join(reports, "begun"), { recursive: true });
+  cpSync(begun, join(reports, "20261201-020000-own"), { recursive: true });
   assert.deepEqual(
     readJournals(reports, "own")[0]?.attempts[0]?.evidence.map(({ source }) => source),
     [{ type: "threshold", name: "put.steady.p99 < 1ms" }, { type: "check", name: "watch" }, undefined],

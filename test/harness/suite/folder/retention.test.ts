@@ -1,7 +1,7 @@
 /** Which run folders a suite deletes. */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, truncateSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { ConfinedPath } from "../../../../src/harness/stored/confined-path.ts";
@@ -73,4 +73,23 @@ test("old suite runs and repeated failures lose their folders, but stay in the h
   assert.deepEqual(folders.sort(), names.slice(2).sort());
   const pages = names.map((name, i) => existsSync(join(fake.reports, name, `run-${i + 1}`, "report.html")));
   assert.deepEqual(pages, [false, false, false, true, true]);
+});
+
+test("a shrunk run and a renamed suite run are spared, and displace no newer failure", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  const text = "name: own\nbudget: 10m\nmustFail: null\nplans: [steady]\nkeep: { suiteRuns: 1, failuresPerKind: 1 }\n";
+  const suite = await suiteOf(text);
+  const fail = async () =>
+    join(fake.reports, (await fake.run(suite, () => ({ exitCode: 2, broken: ["watch"] }))).night);
+  const shrunk = join(await fail(), "run-1");
+  writeFileSync(join(shrunk, "shrunk.yaml"), "name: steady\n");
+  renameSync(await fail(), join(fake.reports, "keep"));
+  const third = await fail();
+  cpSync(third, `${third}-keep`, { recursive: true });
+  const runs = [shrunk, join(fake.reports, "keep/run-2"), `${third}-keep/run-3`, join(await fail(), "run-4")];
+  assert.deepEqual(
+    runs.filter((run) => !existsSync(join(run, "report.html"))),
+    [],
+  );
+  assert.equal(existsSync(third), false);
 });
