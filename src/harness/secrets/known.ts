@@ -11,12 +11,12 @@ import type { Plan } from "../model/plan.ts";
 import type { WithheldPart } from "./allow-list.ts";
 import { secretsIn } from "./find.ts";
 import { Redactor } from "./redactor.ts";
-import { DISTINCT_MIN_LENGTH } from "./spans.ts";
+import { DISTINCT_MIN_LENGTH, spansOf } from "./spans.ts";
 import { StoredValues } from "./stored-values.ts";
 import { isFileIn, screenedValuesIn, screenedValuesOfSetting } from "./supplied.ts";
 import { isOrdinary, piecesOf } from "./withheld.ts";
 
-/** A finding that has this much of a value, after the same text as in the application's line, quotes that line. */
+/** A finding may quote an application's line if it has this much of a value, after the same text as in that line. */
 const QUOTED_MIN_LENGTH = 4;
 
 const known = new Redactor();
@@ -114,16 +114,27 @@ export function withholdQuoted(values: readonly string[]): void {
  */
 export function withholdStoredValues(plan: Plan, records: readonly AppRecord[], verdict: unknown): void {
   if (records.length === 0) return;
-  const collapsed = (text: string): string => JSON.stringify(text).slice(1, -1).replace(/ +/g, " ");
-  const texts = JSON.stringify(verdict).replace(/ +/g, " ");
-  for (const quotation of storedValuesOf(plan, records).quotations()) {
-    const { before, value } = quotation;
-    if (!texts.includes(collapsed(before + value.slice(0, before === "" ? DISTINCT_MIN_LENGTH : QUOTED_MIN_LENGTH))))
-      continue;
-    known.withheld.addQuotation(quotation);
-    // A finding may cut the line, or collapse its white space.
-    if (value.length >= DISTINCT_MIN_LENGTH && !isOrdinary(value)) known.withheld.addDistinctive(value);
+  const texts = collapsed([...new Set(textsIn(verdict))].join("\n"));
+  for (const { before, value, after } of storedValuesOf(plan, records).quotations()) {
+    if (!texts.includes(collapsed(before + value.slice(0, QUOTED_MIN_LENGTH)))) continue;
+    const whole = collapsed(value);
+    // Many values may start alike, so only what a finding really has of one is kept: all of it, or its start.
+    const quoted = texts.includes(whole) ? [value] : spansOf(whole, texts).map((span) => texts.slice(...span));
+    for (const part of quoted) {
+      known.withheld.addQuotation({ before, value: part, after: part === value ? after : "" });
+      if (part.length >= DISTINCT_MIN_LENGTH && !isOrdinary(part)) known.withheld.addDistinctive(part);
+    }
   }
+}
+
+function textsIn(data: unknown): readonly string[] {
+  if (typeof data === "string") return [data];
+  return typeof data === "object" ? Object.values(data ?? {}).flatMap(textsIn) : [];
+}
+
+/** Headlines and reasons collapse the spaces of what they quote. */
+function collapsed(text: string): string {
+  return text.replace(/ +/g, " ");
 }
 
 /** An application's records without the values that it stored. They still need `redact`. */

@@ -17,6 +17,9 @@ const ENTRIES_MAX = 100_000;
 const PIECE_MIN_LENGTH = 5;
 const ORDINARY_WORD = /^([A-Z]?[a-z]{1,16}|[A-Z]{1,16})$/;
 const VERSION = /^v?\d{1,2}\.\d{1,2}\.\d{1,2}$/;
+/** Our messages name etcd's methods, and so may the arguments of a store or of its proxy. */
+const ETCD_METHOD =
+  /^(HashKV|RangeStream|DeleteRange|MoveLeader|Lease(Grant|Revoke|KeepAlive|TimeToLive|Leases)|Auth(Enable|Disable|Status)|(Member|User|Role)(Add|Get|List|Remove|Delete|Update|Promote|ChangePassword|(Grant|Revoke)(Role|Permission)))$/;
 /** The options after which an interpreter takes a program's text. */
 const EVALUATES = /^(-[ecp]|--eval)$/;
 /** Few words have five consonants in a row, and most random letters do. */
@@ -36,7 +39,7 @@ export interface Quotation {
 
 /** Whether the text could be a part of any sentence. */
 export function isOrdinary(text: string): boolean {
-  if (VERSION.test(text)) return true;
+  if (VERSION.test(text) || ETCD_METHOD.test(text)) return true;
   const words = text.split(/[-_./: ]+/).filter((word) => word !== "");
   return words.length <= 2 && words.every((word) => ORDINARY_WORD.test(word) && !UNPRONOUNCEABLE.test(word));
 }
