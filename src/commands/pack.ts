@@ -1,6 +1,6 @@
 /** `faultline pack [run]`: exports a run as one plan file with its evidence, small enough to attach to a bug report. */
 
-import { existsSync, writeFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { EXIT } from "../harness/model/exit.ts";
 import { packRun } from "../harness/reproduce/pack/pack.ts";
@@ -11,7 +11,7 @@ import { type Command, defineCommand } from "./shared/command.ts";
 import { CommandError, cannotWrite } from "./shared/exit.ts";
 import { FINISHED_RUN, latestRun } from "./shared/latest-run.ts";
 import { argument, option, toggle } from "./shared/option.ts";
-import { packedRunOf, refuseToReplace } from "./shared/output-files.ts";
+import { packedRunOf, refuseToReplace, writeOutput } from "./shared/output-files.ts";
 import { printable } from "./shared/printable.ts";
 
 export const PACK: Command = defineCommand({
@@ -35,7 +35,7 @@ export const PACK: Command = defineCommand({
     });
     if (out === undefined) return { text: text.trimEnd() };
     try {
-      writeFileSync(out, text);
+      writeOutput(out, text);
       console.error(printable(`wrote ${out}`));
       return EXIT.pass;
     } catch (error) {

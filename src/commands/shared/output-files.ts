@@ -12,6 +12,7 @@ import {
   readSync,
   realpathSync,
   statSync,
+  writeFileSync,
 } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { constants, gunzipSync } from "node:zlib";
@@ -38,10 +39,10 @@ const STORED_RECORD = /^\s*\{"(format|version)":\d+,"|^\{.*"night":"/;
 /** A command line names a suite, which names a plan, which names a target file, which names a script. */
 const NAMING_DEPTH = 3;
 
-/** Whether writing to `file` loses nothing: it is absent, empty, a device or a pipe, or an earlier result. */
+/** Whether writing to `file` loses nothing: it is absent, empty, a stream, or an earlier result. */
 export function isExpendable(file: string): boolean {
   const stats = statOf(file);
-  if (stats?.isFile() !== true || stats.size === 0n) return true;
+  if (stats?.isFile() !== true || stats.size === 0n || redirectionTo(file) !== undefined) return true;
   const text = headOf(file);
   return OWN_RESULTS.some((pattern) => pattern.test(text));
 }
@@ -54,6 +55,21 @@ export function refuseToReplace(flag: string, file: string, inputs: readonly str
   if (isExpendable(file)) return;
   const what = protectedKindOf(file) ?? (isInput(file, inputs) ? "an input of this command" : null);
   if (what !== null) throw new CommandError(`${flag} would replace ${file}, which is ${what}; name another file`);
+}
+
+/** Writes the file, or continues it if it is where `/dev/stdout` leads. Opening that again would empty a log. */
+export function writeOutput(file: string, text: string): void {
+  writeFileSync(redirectionTo(file) ?? file, text);
+}
+
+/** The descriptor of standard output or error, if it is redirected to this regular file. */
+function redirectionTo(file: string): number | undefined {
+  const stats = statOf(file);
+  return stats?.isFile() ? [1, 2].find((fd) => isSameFile(stats, fstatSync(fd, { bigint: true }))) : undefined;
+}
+
+function isSameFile(a: BigIntStats | null, b: BigIntStats | null): boolean {
+  return a !== null && a.dev === b?.dev && a.ino === b.ino;
 }
 
 /** The name of the run that `file` is the pack of. Null for any other file. */
@@ -95,7 +111,7 @@ function isInRun(path: string): boolean {
 /** Whether `file` is standard input, or is named by one of `words` or by a plan, suite or target file among them. */
 function isInput(file: string, words: readonly string[]): boolean {
   const own = statOf(file);
-  const isSame = (other: BigIntStats | null): boolean => other?.dev === own?.dev && other?.ino === own?.ino;
+  const isSame = (other: BigIntStats | null): boolean => isSameFile(own, other);
   const seen = new Set<string>();
   const names = (texts: readonly string[], folder: string, depth: number): boolean =>
     texts.flatMap(pathsIn).some((written) => {

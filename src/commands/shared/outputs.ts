@@ -1,6 +1,6 @@
 /** Publishes a command's result wherever the options ask: terminal or JSON, files, GitHub and the browser. */
 
-import { accessSync, appendFileSync, constants, writeFileSync } from "node:fs";
+import { accessSync, appendFileSync, constants } from "node:fs";
 import { dirname } from "node:path";
 import { parseArgs } from "node:util";
 import { makeDirectories } from "../../env/node/directories.ts";
@@ -29,7 +29,7 @@ import { openPage } from "./open-page.ts";
 import { type Declared, flagOf, option, section, toggle } from "./option.ts";
 import { jsonOption } from "./options.ts";
 import { terminalText } from "./outcome-text.ts";
-import { isExpendable, refuseToReplace } from "./output-files.ts";
+import { isExpendable, refuseToReplace, writeOutput } from "./output-files.ts";
 import { print } from "./print.ts";
 import { printable } from "./printable.ts";
 
@@ -229,7 +229,7 @@ function withCommand({ outcome, command }: ResultDocument): Outcome {
   return mapEvidence(outcome, (one) => withDetails(one, [`repeat: ${command}`]));
 }
 
-function write(file: string, text: string, how: (file: string, text: string) => void = writeFileSync): CommandError[] {
+function write(file: string, text: string, how: (file: string, text: string) => void = writeOutput): CommandError[] {
   try {
     makeDirectories(dirname(file));
     how(file, text);

@@ -116,3 +116,10 @@ test("a folder with another program's index.html or history is refused before an
   file("shard/index.html", "<title>faultline: nights</title>\n");
   for (let i = 0; i < 2; i++) assert.equal(faultline(["report", "shard"]).status, 0);
 });
+
+test("an output to /dev/stdout continues the log that standard output is appended to", () => {
+  const log = openSync(pathOf(file("build.log", "earlier lines\n")), "a");
+  const args = [FAULTLINE, ...NO_LAUNCH, "--markdown", "/dev/stdout"];
+  spawnSync(process.execPath, args, { cwd: place.folder, stdio: ["ignore", log, "ignore"] });
+  assert.match(read("build.log"), /^earlier lines\n.*nonexistent/s);
+});
