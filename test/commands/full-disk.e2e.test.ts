@@ -1,6 +1,6 @@
 /** Tests that each command that searches ends with its answer when the disk of its members and reports fills up. */
 import assert from "node:assert/strict";
-import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import { parse } from "yaml";
@@ -21,7 +21,12 @@ writeFileSync(failing, `${PLAN}target: mutant:ignore-compares\n`);
 const options = { skip: whyNoSmallDisk };
 
 /** Runs the command, and from the line `moment` on takes all space of its disk, also what the command frees. */
-async function fillingAt(t: TestContext, moment: RegExp, args: readonly string[]): Promise<CommandResult> {
+async function fillingAt(
+  t: TestContext,
+  moment: RegExp,
+  args: readonly string[],
+  before?: (command: Faultline, reports: string) => Promise<void>,
+): Promise<CommandResult> {
   const disk = smallDisk(256);
   const command = new Faultline([...args, "--out", disk.folder]);
   let filling: NodeJS.Timeout | undefined;
@@ -36,6 +41,7 @@ async function fillingAt(t: TestContext, moment: RegExp, args: readonly string[]
     assert.throws(() => {
       for (;;) appendFileSync(join(disk.folder, "ballast"), chunk);
     }, /ENOSPC/);
+  await before?.(command, disk.folder);
   await command.waitForStderr(moment);
   command.process.kill("SIGSTOP");
   fill();
@@ -48,6 +54,23 @@ test("members that exit on the full disk do not fail a run", options, async (t) 
   const { code, stderr } = await fillingAt(t, /steady/, ["run", place.plan, "--duration", "5s"]);
   assert.equal(code, 69, stderr);
   assert.match(stderr, /ENOSPC.*there is no verdict/);
+});
+
+test("a crash from before the disk filled stays a FAIL, without the crashes that followed", options, async (t) => {
+  const args = ["run", place.plan, "--members", "3", "--duration", "4s", "--json"];
+  const { code, stdout, stderr } = await fillingAt(t, /n1 .*SIGABRT/, args, async (command, reports) => {
+    await command.waitForStderr(/phase "steady" begins/);
+    const [run] = readdirSync(reports);
+    const { processes } = JSON.parse(readFileSync(join(reports, run, "processes.json"), "utf8"));
+    process.kill(processes.find(({ name }) => name === "n1").pid, "SIGABRT");
+  });
+  assert.equal(code, 1, stderr);
+  const { reasons } = JSON.parse(stdout).outcome;
+  assert.deepEqual(
+    reasons.map(({ kind }) => kind),
+    ["crash", "environment"],
+  );
+  assert.doesNotMatch(JSON.stringify(reasons[0].failures), /space/);
 });
 
 test("shrink prints the smallest plan so far", options, async (t) => {

@@ -3,15 +3,18 @@
  * folder, and a correct one exits when it fills.
  */
 
-import { statfsSync } from "node:fs";
+import { rmSync, statfsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { classifyError } from "../model/etcd-errors.ts";
 import type { RunEvent } from "../model/events.ts";
+import { isFullDisk } from "../model/exit.ts";
 import { failureKey } from "../model/failure.ts";
 import type { Evidence } from "../model/outcome.ts";
 import { crashWith } from "../policy/identify.ts";
 
 /** With less than `full`, any write may fail. Go etcd preallocates its WAL, so it needs up to `low`. */
 const FREE_BYTES = { full: 256 * 1024, low: 256 * 1024 ** 2 } as const;
+const PROBE_BYTES = 64 * 1024;
 
 /**
  * An error like that of a write, if the disk of `folder` is full, and otherwise null. `message` is that of a program
@@ -19,7 +22,22 @@ const FREE_BYTES = { full: 256 * 1024, low: 256 * 1024 ** 2 } as const;
  */
 export function fullDiskError(folder: string, message = ""): Error | null {
   const neededBytes = classifyError(message) === "disk-full" ? FREE_BYTES.low : FREE_BYTES.full;
-  return freeBytesOf(folder) < neededBytes ? noSpaceError() : null;
+  return freeBytesOf(folder) < neededBytes ? noSpaceError() : probeError(folder);
+}
+
+/** The free space does not show a user's disk quota, or that the file system has become read-only. */
+function probeError(folder: string): Error | null {
+  const path = join(folder, `.space-probe-${process.pid}`);
+  try {
+    try {
+      writeFileSync(path, Buffer.alloc(PROBE_BYTES));
+    } finally {
+      rmSync(path, { force: true });
+    }
+    return null;
+  } catch (error) {
+    return isFullDisk(error) ? (error as Error) : null;
+  }
 }
 
 /** The error of a write to a full disk, for a write that another program has made. */
