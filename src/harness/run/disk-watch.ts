@@ -8,8 +8,7 @@ import { join } from "node:path";
 import { classifyError } from "../model/etcd-errors.ts";
 import type { RunEvent } from "../model/events.ts";
 import { isFullDisk } from "../model/exit.ts";
-import { failureKey } from "../model/failure.ts";
-import type { Evidence } from "../model/outcome.ts";
+import { ABOUT_RUN, type Evidence } from "../model/outcome.ts";
 import { crashWith } from "../policy/identify.ts";
 
 /** With less than `full`, any write may fail. Go etcd preallocates its WAL, so it needs up to `low`. */
@@ -58,8 +57,8 @@ function freeBytesOf(folder: string): number {
 
 export class DiskWatch {
   readonly #folder: string;
-  /** The crashes from before the disk filled, by `failureKey`. */
-  readonly #earlyCrashes = new Set<string>();
+  /** The crashes from before the disk filled, by their summaries. */
+  readonly #earlyCrashes = new Map<string, Evidence>();
   #error: Error | null = null;
   #hasCausedCrash = false;
 
@@ -81,8 +80,9 @@ export class DiskWatch {
   onEvent(event: RunEvent): void {
     if (event.kind !== "member-exited" || !event.crashed) return;
     this.look(event.reason);
-    if (this.#error === null) this.#earlyCrashes.add(failureKey(crashWith(event.reason)));
-    else this.#hasCausedCrash = true;
+    const summary = `${event.member} crashed${event.reason === undefined ? "" : ` (${event.reason})`}`;
+    if (this.#error !== null) this.#hasCausedCrash = true;
+    else this.#earlyCrashes.set(summary, { ...ABOUT_RUN, kind: "crash", summary, failures: [crashWith(event.reason)] });
   }
 
   /** Call it when the load has ended, since a store may also hang or reject writes on a full disk. */
@@ -92,10 +92,8 @@ export class DiskWatch {
 
   /** The failures that a full disk cannot explain: violations, and the crashes that preceded it. */
   unexplained(reasons: readonly Evidence[]): readonly Evidence[] {
-    return reasons.flatMap((reason) => {
-      if (reason.kind === "violation") return [reason];
-      const failures = (reason.failures ?? []).filter((one) => this.#earlyCrashes.has(failureKey(one)));
-      return reason.kind === "crash" && failures.length > 0 ? [{ ...reason, failures }] : [];
-    });
+    // A verdict merges all crashes into one reason, so the early ones are taken from their events.
+    const hasCrashed = reasons.some(({ kind }) => kind === "crash");
+    return [...reasons.filter(({ kind }) => kind === "violation"), ...(hasCrashed ? this.#earlyCrashes.values() : [])];
   }
 }

@@ -265,8 +265,8 @@ class Run {
   #withoutDiskFailures(error: unknown): unknown {
     const disk = this.#disk;
     if (disk?.error == null || !(error instanceof WriteError) || error.verdict === null) return error;
+    if (failuresBefore(error).length === 0) return error;
     const reasons = disk.unexplained(failuresBefore(error));
-    if (reasons.length === failuresBefore(error).length) return error;
     const [first] = reasons;
     const outcome = { ...error.verdict.outcome, reasons };
     const verdict = first && { ...error.verdict, outcome, headline: first.summary, thresholds: [] };
