@@ -148,14 +148,14 @@ export interface SuiteEntry {
   readonly superseded?: readonly SupersededRun[];
   /** Present if the entry has `comparePrevious`, and ran. */
   readonly previous?: PreviousBuild;
-  /** Present for an entry of `compare` that has a result, unless it ran on a noisy node. */
+  /** Present for an entry of `compare` that has a result, unless it ran on a shared node. */
   readonly comparison?: EntryComparison;
   /** Names of the checks that found a violation. */
   readonly broken: readonly string[];
   /** The metrics that the suite tracks, at most 30. */
   readonly figures: readonly SuiteMetric[];
   /**
-   * Replaces `figures` if the plan was timed on a noisy node, so that no baseline or trend includes the values. It is
+   * Replaces `figures` if the plan was timed on a shared node, so that no baseline or trend includes the values. It is
    * present, though empty, if that plan has only thresholds.
    */
   readonly noisyFigures?: readonly SuiteMetric[];

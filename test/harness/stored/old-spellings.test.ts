@@ -12,6 +12,7 @@ import { resumeRecord } from "../../../src/harness/reproduce/bisect/record.ts";
 import { loadPlanFile, readThresholdFile } from "../../../src/harness/run/plan-file.ts";
 import { readPlan, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
+import { standardVerdict } from "../../../src/harness/stored/upgrade/spellings.ts";
 import { fingerprintOf } from "../../../src/harness/suite/file/fingerprint.ts";
 import { loadSuite } from "../../../src/harness/suite/load.ts";
 import { digestOf } from "../../../src/harness/suite/run/digest.ts";
@@ -41,6 +42,14 @@ test("a verdict names its thresholds as the plan does", () => {
   );
   const sources = [...outcome.reasons, ...outcome.notes].filter(({ source }) => source?.type === "threshold");
   assert.deepEqual(sources.map(({ source }) => source.name).sort(), THRESHOLDS.toSorted());
+});
+
+test("a quoted error keeps a word that only looks like an old metric", () => {
+  const summary = "TypeError: this.limiter.rate is not a function";
+  const reasons = ["crash", "bug"].map((kind) => ({ kind, subject: "run", source: { type: "run" }, summary }));
+  const stored = readVerdict(`${FOLDER}/run`);
+  const verdict = { ...stored, headline: summary, outcome: { ...stored.outcome, reasons } };
+  assert.deepEqual(standardVerdict(verdict), verdict);
 });
 
 test("a file of thresholds is read in the standard spelling", async (t) => {

@@ -28,7 +28,7 @@ export interface BaselineRow {
   readonly hasRegressed: boolean;
 }
 
-/** The standings of the metrics that a suite run shows. A value from a noisy node is among them, but is not tested. */
+/** The standings of the metrics that a suite run shows. A value from a shared node is among them, but is not tested. */
 export function shownStandings(suiteRun: SuiteRun, history: readonly SuiteRun[]): readonly SeriesStanding[] {
   const runs = suiteRun.runs.map((run) => {
     const noisy = (run.noisyFigures ?? []).map(({ name }) => name);

@@ -9,48 +9,57 @@ import {
   standardSetting,
   withStandardMeasures,
 } from "../../model/old-spellings.ts";
+import type { Evidence, EvidenceKind, Outcome } from "../../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import type { Verdict } from "../../model/verdict.ts";
 
 const withMetricsIn = (...keys: readonly string[]): Readonly<Record<string, Position>> =>
   Object.fromEntries(keys.map((key) => [key, METRIC_TEXT]));
 
-const SENTENCES = withMetricsIn("headline", "subject", "summary", "details");
-const EVIDENCE: Position = {
-  // A check's sentences quote the user's keys and values.
-  choose: ({ source }) =>
-    (source as { type?: string } | undefined)?.type === "check"
-      ? {}
-      : { under: { ...SENTENCES, source: { under: withMetricsIn("name") } } },
-};
+const QUOTING_KINDS: readonly EvidenceKind[] = ["violation", "crash", "liveness", "bug", "environment"];
+
+/** Whether the evidence names no metric, and may quote a log, an error or the user's keys. */
+function isQuoting(stored: object): boolean {
+  const { kind, source } = stored as Evidence;
+  return QUOTING_KINDS.includes(kind) || source?.type === "check";
+}
+
+/** The position of a result, whose headline is made of its evidence. */
+function withHeadline(under: Readonly<Record<string, Position>>): Position {
+  return {
+    choose: (result) => {
+      const { outcome, evidence = outcome?.reasons } = result as { outcome?: Outcome; evidence?: readonly Evidence[] };
+      return { under: evidence?.some(isQuoting) ? under : { ...under, headline: METRIC_TEXT } };
+    },
+  };
+}
+
+const SENTENCES = { ...withMetricsIn("subject", "summary", "details"), source: { under: withMetricsIn("name") } };
+const EVIDENCE: Position = { choose: (evidence) => (isQuoting(evidence) ? {} : { under: SENTENCES }) };
 const OUTCOME: Position = { under: { reasons: EVIDENCE, notes: EVIDENCE } };
 const METRICS: Position = { under: withMetricsIn("name") };
 const COMMAND: Position = { text: standardCommand };
 
 const THRESHOLD = { text: METRIC_TEXT, figure: { text: (name: string) => standardName(withStandardMeasures(name)) } };
-const VERDICT: Position = { under: { ...SENTENCES, outcome: OUTCOME, thresholds: { under: THRESHOLD } } };
+const VERDICT: Position = withHeadline({ outcome: OUTCOME, thresholds: { under: THRESHOLD } });
 
 /** An entry of the history, or an attempt in a journal. */
-const ENTRY: Position = {
-  under: {
-    ...withMetricsIn("headline", "unmeasured", "missed", "missedBeyondTiming"),
-    command: COMMAND,
-    evidence: EVIDENCE,
-    figures: METRICS,
-    noisyFigures: METRICS,
-    comparison: {
-      under: {
-        changes: { under: { metric: METRIC_TEXT, limit: { under: withMetricsIn("text") } } },
-        bisect: COMMAND,
-      },
+const ENTRY: Position = withHeadline({
+  ...withMetricsIn("unmeasured", "missed", "missedBeyondTiming"),
+  command: COMMAND,
+  evidence: EVIDENCE,
+  figures: METRICS,
+  noisyFigures: METRICS,
+  comparison: {
+    under: {
+      changes: { under: { metric: METRIC_TEXT, limit: { under: withMetricsIn("text") } } },
+      bisect: COMMAND,
     },
   },
-};
+});
 
 const RULES: Position = { under: withMetricsIn("text", "metric") };
-const SUITE_RUN: Position = {
-  under: { ...SENTENCES, outcome: OUTCOME, gate: { under: { accepted: RULES, thresholds: RULES } } },
-};
+const SUITE_RUN: Position = withHeadline({ outcome: OUTCOME, gate: { under: { accepted: RULES, thresholds: RULES } } });
 
 export function standardVerdict(verdict: Verdict): Verdict {
   return inStandardSpelling(verdict, VERDICT);
