@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { sum } from "../../../../src/base/sum.ts";
 import { readRun } from "../../../../src/harness/stored/read-run.ts";
+import { readVerdict } from "../../../../src/harness/stored/run-files.ts";
 import { withAssumedStalls } from "../../../../src/harness/stored/upgrade/evaluation.ts";
 import { intervalsOf, scopeOf } from "../../../../src/harness/stored/upgrade/intervals.ts";
 import { timelinesOf } from "../../../../src/harness/stored/upgrade/timeline.ts";
@@ -83,4 +84,11 @@ test("a stall is assumed only after a long scheduling delay, and only if the run
     { startNs: 0, endNs: samples.durationNs, resource: "cpu" },
   ]);
   assert.deepEqual(withAssumedStalls({ ...delayed(251e6), starvation: [] }).starvation, []);
+});
+
+test("d24d2161: a run with the standard spellings and one wording is read as it was stored", () => {
+  const folder = "test/harness/stored/d24d2161";
+  const { plan, samples } = readRun(folder);
+  for (const [name, read] of Object.entries({ plan, samples, verdict: readVerdict(folder) }))
+    assert.deepEqual(read, JSON.parse(readFileSync(join(folder, `${name}.json`), "utf8")), name);
 });
