@@ -103,7 +103,7 @@ async function shrink(options: Options, line: CommandLine<typeof OPTIONS>): Prom
     const shrunk = await shrinkRun({ source, plan, wanted, runsMax, out, onKept, commandWith }, trials);
     const { fullDisk } = trials.series;
     if (fullDisk !== null) context.progress.log(`the disk is full: ${fullDisk}`);
-    const ownCode = fullDisk === null ? EXIT.pass : EXIT.environment;
+    const ownCode = fullDisk === null && shrunk?.file !== null ? EXIT.pass : EXIT.environment;
     const exitCode = interruption.by === null ? ownCode : stoppedBy(interruption.by);
     if (shrunk === null) return exitCode;
     const { text, supply } = sharedPlan(shrunk.text);

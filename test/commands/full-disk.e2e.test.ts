@@ -1,6 +1,6 @@
 /** Tests that each command that searches ends with its answer when the disk of its members and reports fills up. */
 import assert from "node:assert/strict";
-import { appendFileSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import { parse } from "yaml";
@@ -87,6 +87,20 @@ test("shrink saves its plan beside a run on another disk", options, async (t) =>
   const { code, stdout, stderr } = await fillingAt(t, /: accepted/, ["shrink", run]);
   assert.equal(code, 69, stderr);
   assert.deepEqual(parse(readFileSync(join(run, "shrunk.yaml"), "utf8")), parse(stdout));
+});
+
+test("shrink prints a plan that the run's folder refuses for another reason", async (t) => {
+  const own = new Workspace(readFileSync(failing, "utf8"));
+  t.after(() => own.remove());
+  await own.run().ended;
+  const [run] = own.runs();
+  // Permissions would not stop root.
+  mkdirSync(join(run, "previous-shrunk.yaml"));
+  writeFileSync(join(run, "shrunk.yaml"), PLAN);
+  const { code, stdout, stderr } = await new Faultline(["shrink", run, "--runs", "3"]).ended;
+  assert.equal(code, 69, stderr);
+  assert.equal(parse(stdout)?.phases.length, 1, stderr);
+  assert.match(stderr, /cannot save the plan in /);
 });
 
 test("a hunt ends, and blames nothing on the store", options, async (t) => {

@@ -163,7 +163,7 @@ export async function huntTarget(
     }).catch((error: unknown) => series.stopAtFullDisk(error));
     if (result == null) return null;
     if (result.file === null) {
-      context.progress.log(`the disk has no room for the smallest plan:\n${sharedPlan(result.text).text}`);
+      context.progress.log(`the smallest plan could not be saved:\n${sharedPlan(result.text).text}`);
       return null;
     }
     observer?.shrank(found, failure, result.shrunk, result.text);

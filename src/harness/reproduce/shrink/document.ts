@@ -53,7 +53,7 @@ export function shrinkDocument(
     caveats: caveatsOf(shrunk),
     next: [
       ...(file === null
-        ? [{ text: "Copy the plan above, because the disk had no room for it." }]
+        ? [{ text: "Copy the plan above, because it could not be saved." }]
         : [
             { text: "Debug the failure with this plan:", command: runCommand },
             { text: "Attach the pack to a bug report. It has the plan and its evidence." },

@@ -3,6 +3,7 @@
 import { existsSync, readdirSync, renameSync, rmdirSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
+import { isSystemError } from "../../model/exit.ts";
 import { failureName, failureText } from "../../model/failure.ts";
 import { capitalize, plural } from "../../model/format.ts";
 import { type Evidence, statusOf } from "../../model/outcome.ts";
@@ -144,9 +145,16 @@ export async function shrinkWith(
   const saveAnswer = async (shrunk: ShrunkPlan) => {
     const text = shrunkText(shrunk, failure, registry);
     const save = (): boolean => series.save(() => saveShrunkPlan(source, text));
-    if (!save()) {
-      kept.removeData();
-      if (!save()) return { shrunk, text, file: null };
+    try {
+      if (!save()) {
+        kept.removeData();
+        if (!save()) return { shrunk, text, file: null };
+      }
+    } catch (error) {
+      // The run's folder may be another user's.
+      if (!isSystemError(error)) throw error;
+      log(`cannot save the plan in ${source}: ${error.message}`);
+      return { shrunk, text, file: null };
     }
     keepShrunkRun(source, kept.failedRunOf(shrunk.plan), log);
     await writePack(source, log);
