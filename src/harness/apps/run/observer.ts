@@ -171,11 +171,12 @@ export class AppObserver {
         return;
       } catch (error) {
         if (signal.aborted) return;
-        if (!(error instanceof WatchError) || error.compactRevision <= fromRevision) {
+        if (!(error instanceof WatchError) || (!error.restored && error.compactRevision <= fromRevision)) {
           this.#context.journal.note(`stopped watching the keys of ${app.name}: ${(error as Error).message}`);
           return;
         }
-        fromRevision = error.compactRevision;
+        // A store that has lost writes goes back without the fault `restore`, and is followed from where it is now.
+        fromRevision = error.restored ? 0 : error.compactRevision;
       }
   }
 
