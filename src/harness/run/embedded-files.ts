@@ -51,7 +51,7 @@ export function unpackFiles(text: string, name: string, folder: string): void {
     .map(([path]) => join(folder, path))
     .filter((file) => lstatSync(file).isFile() && readFileSync(file, "utf8").includes(REDACTED));
   if (incomplete.length > 0)
-    throw new PlanError(`${name} lacks a secret: replace ${REDACTED} in ${incomplete.join(", ")}`);
+    throw new PlanError(`${name} lacks a withheld value: replace ${REDACTED} in ${incomplete.join(", ")}`);
 }
 
 /** Creates each folder of `path` inside `root`. Throws at a link, which could lead anywhere. */

@@ -143,7 +143,7 @@ test("a pack is refused until the secrets of its embedded files are filled in", 
   });
   const file = join(there, parse(text).apps[0].dir, "w.conf");
   await assert.rejects(loadPlanText(text, "pack", there, { trust: true }), {
-    message: `pack lacks a secret: replace _REDACTED_ in ${file}`,
+    message: `pack lacks a withheld value: replace _REDACTED_ in ${file}`,
   });
   writeFileSync(file, "password: mine\n");
   await loadPlanText(text, "pack", there, { trust: true });
