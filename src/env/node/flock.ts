@@ -4,11 +4,11 @@ import { createRequire } from "node:module";
 import { constants } from "node:os";
 import { getSystemErrorName } from "node:util";
 import type Koffi from "koffi";
+import { FILE_MODE } from "./disk.ts";
 
 /** The operations of flock, which are the same on Linux, macOS and the BSDs. */
 const OPERATIONS = { shared: 1, exclusive: 2 } as const;
 const LOCK_NB = 4;
-const FILE_MODE = 0o600;
 
 export type Flock =
   | { readonly kind: "acquired"; release(): void }
