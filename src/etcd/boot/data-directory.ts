@@ -1,10 +1,15 @@
 /** Locks and opens a member's data directory, which holds its WAL, store and snapshots. */
-import { readdirSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import { readdirSync, realpathSync, rmSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
 import { hex } from "../../base/ids.ts";
 import type { Disk, DiskFile } from "../../env/disk.ts";
 import { nodeClock } from "../../env/node/clock.ts";
-import { DirectoryInUse, type DirectoryLock, lockDirectory } from "../../env/node/directory-lock.ts";
+import {
+  DirectoryInUse,
+  type DirectoryLock,
+  lockDirectory,
+  lockDirectoryShared,
+} from "../../env/node/directory-lock.ts";
 import type { Trace } from "../../env/trace.ts";
 import { unsyncedDisk } from "../../env/unsynced-disk.ts";
 import { BackendError } from "../backend/backend.ts";
@@ -53,7 +58,13 @@ export async function lockDataDirectory(config: Config, trace: Trace): Promise<D
   };
   try {
     const other = otherLogDirectory(config);
-    if (other !== null) locks.push(await lockFor("wal-dir", other));
+    if (other !== null) {
+      locks.push(await lockFor("wal-dir", other));
+      // The WAL of another data directory is guarded by that directory's lock.
+      const real = realpathSync(other);
+      if (basename(real) === MEMBER_FOLDER && dirname(real) !== realpathSync(config.dataDir))
+        locks.push(await lockFor("wal-dir", dirname(real), lockDirectoryShared));
+    }
     // A restore may have begun in between. From now on, one that begins finds the lock's files.
     await requireUsable(config);
   } catch (error) {
@@ -74,12 +85,12 @@ async function requireUsable(config: Config): Promise<void> {
   if (reason !== null) throw new EnvironmentError(reason);
 }
 
-async function lockFor(flag: string, directory: string): Promise<DirectoryLock> {
+async function lockFor(flag: string, directory: string, lock = lockDirectory): Promise<DirectoryLock> {
   try {
-    return await lockDirectory(directory).catch((error: unknown) => {
+    return await lock(directory).catch((error: unknown) => {
       // Taking the lock creates a file, so on a full disk the temporary copies of the store must be deleted first.
       if (!isNoSpace(error) || !clearCopies(directory)) throw error;
-      return lockDirectory(directory);
+      return lock(directory);
     });
   } catch (error) {
     if (error instanceof DirectoryInUse)

@@ -31,6 +31,13 @@ async function assertRefused(second: ServerProcess, flags: readonly string[], me
   assert.match(second.log, message);
 }
 
+test("a server is refused the WAL inside the data directory of another one", async (t) => {
+  const [first, second] = [await server(t), await server(t)];
+  first.start();
+  await first.ready();
+  await assertRefused(second, [`--wal-dir=${first.dataDirectory}/member`], /is in use by .* another --wal-dir\n$/);
+});
+
 test("a server in another container is refused, and starts once the first has been killed", {
   skip: NO_CONTAINERS,
 }, async (t) => {
