@@ -142,6 +142,11 @@ test("an unknown option of the client or of a watch is refused", async (context)
   const etcd = new Etcd({ endpoints });
   context.after(() => etcd.close());
   assert.throws(() => etcd.watch({ key: "k", startRevision: 2 }), /watch: unknown field "startRevision"/);
+  await assert.rejects(etcd.put("k", "v", { tll: 5 }), /put: unknown field "tll"/);
+  await assert.rejects(etcd.delete("k", { ifValue: "v" }), /delete: unknown field "ifValue"/);
+  await assert.rejects(etcd.deletePrefix("k", { dryRun: true }), /deletePrefix: unknown field "dryRun"/);
+  await assert.rejects(etcd.get("k", { rev: 1 }), /get: unknown field "rev"/);
+  await assert.rejects(etcd.list("k", { max: 1 }), /list: unknown field "max"/);
 });
 
 test("the fields of a response may be passed on, and an undefined field counts as absent", () => {
