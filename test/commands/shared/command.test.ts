@@ -15,9 +15,7 @@ process.env["FAULTLINE_PROGRAM"] = "faultline";
 
 const OPTIONS = {
   plan: argument("[plan]", ""),
-  maxAge: option("<time>", "", timeBetween(0, 1e9, ""))
-    .default("1m")
-    .with({ formerly: "age" }),
+  maxAge: option("<time>", "", timeBetween(0, 1e9, "")).default("1m"),
   threshold: repeatable("<text>", ""),
   seed: seedOption(""),
   out: outOption(""),
@@ -54,10 +52,4 @@ test("no derived command line contains the password", async () => {
 test("changes replace arguments and options, or add them", async () => {
   const { line } = await parsed(OPTIONS, ["-", "--keep"]);
   assert.equal(line.repeat({ plan: "reports/1", seed: 0 }), "faultline try reports/1 --seed 0 --keep");
-});
-
-test("a former name sets the same value, is repeated under the new name, and conflicts with it", async () => {
-  assert.equal((await parsed(OPTIONS, ["--age", "2s"])).values.maxAge, 2000);
-  assert.equal(await repeatOf("--age 2s"), "faultline try --max-age 2s");
-  await assert.rejects(repeatOf("--age 2s --max-age 2s"), { code: "commander.conflictingOption" });
 });
