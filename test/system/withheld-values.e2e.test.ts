@@ -113,7 +113,9 @@ test("a stored value appears only in a finding that needs it", (t) => {
   const workspace = workspaceOf(t, { apps: ["missing", "stale"].map(appOf) });
   const scripts = {
     missing: `./ctl put missing/a Zq63xunseen; ./ctl put missing/b '{"pin":"Zq63xjson"}'; echo 'put missing/b {"pin":"Zq63xjson"}'
-      ./ctl put missing/c 73519046; echo put missing/c 73519046; echo pin Zq63xjson`,
+      ./ctl put missing/c 73519046; echo put missing/c 73519046; echo pin Zq63xjson
+      ./ctl put missing/d "$(printf %0400d 0) Zq63xlate"; echo sid Zq63xlate
+      ./ctl put missing/e completed; echo job completed, took 86400seconds`,
     stale: "./ctl put stale/a second-state-2; echo put stale/a first-state-1",
   };
   for (const [name, text] of Object.entries(scripts))
@@ -125,6 +127,7 @@ test("a stored value appears only in a finding that needs it", (t) => {
   for (const args of [["report"], ["pack"]]) faultline(workspace, [...args, run], 0);
   faultline(workspace, ["check", run, "--json"], 2);
   assert.match(shared(run, "report.html"), /put missing\/a \(revision \d+\)/);
+  assert.match(shared(run, "report.html"), /job completed, took 86400seconds/);
   const pack = shared(run, "pack.yaml");
   assert.match(pack, /had no "missing\/a", but the store had "missing\/a" = "_REDACTED_"/);
   assert.match(pack, /"first-state-1", but the store had "stale\/a" = "second-state-2"/);

@@ -76,13 +76,14 @@ function partsOfScript(script: string, isName: IsName): readonly WithheldPart[] 
   const allows = (word: string): boolean => isAllowed(unquoted(word), isName);
   const parts = shellWordsOf(script).flatMap(({ text, start, role }): readonly WithheldPart[] => {
     if (role === "opaque") return [{ text, start }];
+    if (role === "delimiter" && /^["'\\]?[A-Z_]{1,12}["']?$/.test(text)) return [];
     if (role === "message") return partsOfMessage(text, start, isName);
     if (role === "program" && PROGRAM_IN_SCRIPT.test(text)) return [];
     const [, before = "", inner] = /^((?:\w+=)?"\$\()([^()]*)\)"$/s.exec(text) ?? [];
     if (inner !== undefined && (before.length === 3 || VARIABLE_NAME.test(before.slice(0, -4))))
       return partsOfScript(inner, isName).map((part) => ({ ...part, start: start + before.length + part.start }));
-    // The assignment of a command's output ends where the command begins.
-    if (text.endsWith("=") && /^(\$\(|`)/.test(script.slice(start + text.length, start + text.length + 2)))
+    // The assignment of a command's output, or of an array, ends where that begins.
+    if (text.endsWith("=") && /^(\$?\(|`)/.test(script.slice(start + text.length, start + text.length + 2)))
       return partsOfWord(`${text}0`, start, allows).length === 0 ? [] : [{ text, start }];
     return partsOfWord(text, start, allows).map(withinQuotes);
   });

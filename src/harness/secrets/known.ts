@@ -14,10 +14,15 @@ import { Redactor } from "./redactor.ts";
 import { DISTINCT_MIN_LENGTH, spansOf } from "./spans.ts";
 import { StoredValues } from "./stored-values.ts";
 import { isFileIn, screenedValuesIn, screenedValuesOfSetting } from "./supplied.ts";
-import { isOrdinary, piecesOf } from "./withheld.ts";
+import { piecesOf } from "./withheld.ts";
 
 /** A finding may quote an application's line if it has this much of a value, after the same text as in that line. */
 const QUOTED_MIN_LENGTH = 4;
+
+/** The rest of a key after its prefix. */
+const PLAIN_KEY = /^([a-z]{1,12}(\/[a-z]{1,12}){0,3}\/?)?$/;
+/** The same after a prefix such as "app/", with which a password does not start by chance. */
+const NUMBERED_KEY = /^(([a-z]{1,12}\d{0,4}|\d{1,6})([-_./:]|$)){0,6}$/;
 
 const known = new Redactor();
 const added = new Set<string>();
@@ -59,7 +64,8 @@ function withholdInPlan(plan: Plan): void {
   const names = [...apps.flatMap(instanceNames), ...[plan, ...apps, ...phases, ...faults].map(({ name }) => name)];
   const isKey = (word: string): boolean =>
     [keys.prefix, ...prefixes].some(
-      (prefix) => word.startsWith(prefix) && /^([a-z]{1,12}(\/[a-z]{1,12}){0,3}\/?)?$/.test(word.slice(prefix.length)),
+      (prefix) =>
+        word.startsWith(prefix) && (/\w\W$/.test(prefix) ? NUMBERED_KEY : PLAIN_KEY).test(word.slice(prefix.length)),
     );
   const isName = (word: string, [list, index]: readonly string[]): boolean => {
     const app = list === "apps" ? apps[Number(index)] : undefined;
@@ -115,14 +121,18 @@ export function withholdQuoted(values: readonly string[]): void {
 export function withholdStoredValues(plan: Plan, records: readonly AppRecord[], verdict: unknown): void {
   if (records.length === 0) return;
   const texts = collapsed([...new Set(textsIn(verdict))].join("\n"));
-  for (const { before, value, after } of storedValuesOf(plan, records).quotations()) {
+  const stored = storedValuesOf(plan, records);
+  for (const { before, value, after } of stored.quotations()) {
     if (!texts.includes(collapsed(before + value.slice(0, QUOTED_MIN_LENGTH)))) continue;
     const whole = collapsed(value);
     // Many values may start alike, so only what a finding really has of one is kept: all of it, or its start.
     const quoted = texts.includes(whole) ? [value] : spansOf(whole, texts).map((span) => texts.slice(...span));
     for (const part of quoted) {
-      known.withheld.addQuotation({ before, value: part, after: part === value ? after : "" });
-      if (part.length >= DISTINCT_MIN_LENGTH && !isOrdinary(part)) known.withheld.addDistinctive(part);
+      if (stored.isDistinctive(part)) known.withheld.addDistinctive(part);
+      // A word that is a whole line has no context of its own, so it takes the one in which findings quote a line.
+      const isBare = before + after === "" && !`\n${texts}`.includes(`\n${part}`);
+      for (const context of isBare ? ['"', ": "] : [before])
+        known.withheld.addQuotation({ before: context, value: part, after: part === value ? after : "" });
     }
   }
 }
@@ -142,8 +152,9 @@ export function withoutStoredValues(plan: Plan, records: readonly AppRecord[]): 
   return storedValuesOf(plan, records).sharedRecords((text, spans) => known.textWithout(text, spans));
 }
 
-function storedValuesOf({ apps = [] }: Plan, records: readonly AppRecord[]): StoredValues {
-  return new StoredValues(apps, records, (text) => known.withheld.wordSpansIn(text));
+function storedValuesOf(plan: Plan, records: readonly AppRecord[]): StoredValues {
+  const published = textsIn(redact(plan)).join("\n");
+  return new StoredValues(plan.apps ?? [], records, (text) => known.withheld.wordSpansIn(text), published);
 }
 
 /** A copy of a text or of plain data without secrets. Call it before rendering, and never on the input of a check. */

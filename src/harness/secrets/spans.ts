@@ -31,10 +31,26 @@ export function spellingsOf(secret: string): readonly string[] {
     collapsed,
     ...[secret, collapsed].flatMap(remnantInSite),
     escapeHtml(secret),
-    encodeURIComponent(bytes.toString()),
+    // Go's JSON escapes the characters of HTML.
+    inJson(secret).replace(/[<>&]/g, (character) => `\\u00${hexOf(character).toLowerCase()}`),
+    ...spellingsInUrl(bytes.toString()),
     secret.replace(/(%[\da-f]{2})+/gi, (escaped) => Buffer.from(escaped.replaceAll("%", ""), "hex").toString()),
     ...pieces.filter((piece) => piece.length >= DISTINCT_MIN_LENGTH),
   ].filter((spelling) => spelling.length >= WORD_MIN_LENGTH);
+}
+
+/** Libraries differ in the punctuation that they escape, in how they write a space, and in the case of the digits. */
+function spellingsInUrl(secret: string): readonly string[] {
+  const component = encodeURIComponent(secret);
+  const escaping = (marks: RegExp): string => component.replace(marks, (mark) => `%${hexOf(mark)}`);
+  const strict = escaping(/[!'()*]/g);
+  return [component, strict, strict.replaceAll("%2F", "/"), escaping(/[!'()~]/g), encodeURI(secret)]
+    .flatMap((text) => [text, text.replaceAll("%20", "+")])
+    .flatMap((text) => [text, text.replace(/%../g, (escaped) => escaped.toLowerCase())]);
+}
+
+function hexOf(character: string): string {
+  return character.charCodeAt(0).toString(16).toUpperCase();
 }
 
 /** What the site of a crash, which masks numbers and paths, still shows of a secret in its signature. */
@@ -67,9 +83,12 @@ function isInFinalUserName(text: string, start: number): boolean {
   return match !== null && match.index < start;
 }
 
-/** A part of "app.test.js" or of "0.1234" is not a whole word. */
+/** A part of "app.test.js" or of "0.1234" is not a whole word, but the value in "-pVALUE" is. */
 export function isWholeWord(text: string, start: number, end: number): boolean {
-  return !/\w[.-]?$/.test(text.slice(Math.max(0, start - 2), start)) && !/^[.-]?\w/.test(text.slice(end, end + 2));
+  const before = text.slice(Math.max(0, start - 3), start);
+  return (
+    (!/\w[.-]?$/.test(before) || /(^|[^\w-])-[A-Za-z]$/.test(before)) && !/^[.-]?\w/.test(text.slice(end, end + 2))
+  );
 }
 
 /** Spans that overlap become one marker, so that neither secret leaves a piece of the other. */

@@ -1,25 +1,40 @@
 /** Keeps the values that applications have stored out of what is shared, unless a finding needs them. */
 import type { App } from "../apps/model/app.ts";
 import { type AppRecord, recordsOfKind, type ViewDifference } from "../apps/model/checks.ts";
-import { DISTINCT_MIN_LENGTH, isWholeWord, type Span } from "./spans.ts";
-import { isOrdinary, piecesOf, type Quotation } from "./withheld.ts";
+import { clip } from "../model/format.ts";
+import { DISTINCT_MIN_LENGTH, isWholeWord, type Span, spansOf } from "./spans.ts";
+import { isOrdinary, isPhrase, piecesOf, type Quotation } from "./withheld.ts";
 
 const HEAD_LENGTH = 5;
 /** A value is found by its start, because the records cut long values and lines at different places. */
 const START_MAX_LENGTH = 24;
 /** How much of a line on either side of a value identifies that line in a finding. */
 const CONTEXT_LENGTH = 12;
+const SHOWN_MAX_LENGTH = 300;
+const CUT_END = /…( [\da-f]{16})?$/;
+/** Matches the words that could be tokens, keys or addresses. */
+const LONG_WORD = /[\p{L}\d][\p{L}\d+/_.@!#$%&*~^-]{6,}[\p{L}\d]/gu;
+/** A number, a size or a duration. */
+const QUANTITY = /^\d{1,13}(\.\d{1,9})?\p{L}{0,3}$/u;
 
 export class StoredValues {
   readonly #records: readonly AppRecord[];
   readonly #instances: ReadonlySet<string>;
   readonly #otherSpansIn: (text: string) => readonly Span[];
   readonly #isWrittenByRun: (value: string) => boolean;
+  readonly #isPublic: (text: string) => boolean;
+  /** Whether the end of a value is unknown, so that any word of the output could come from it. */
+  readonly #hasCutValue: boolean;
   readonly #heads = new Set<string>();
   readonly #byStart = new Map<string, string>();
 
-  /** `otherSpansIn` finds what else to replace in an application's output. */
-  constructor(apps: readonly App[], records: readonly AppRecord[], otherSpansIn: (text: string) => readonly Span[]) {
+  /** `otherSpansIn` finds what else to replace in an application's output. `published` is the plan as it is shared. */
+  constructor(
+    apps: readonly App[],
+    records: readonly AppRecord[],
+    otherSpansIn: (text: string) => readonly Span[],
+    published: string,
+  ) {
     this.#records = records;
     this.#otherSpansIn = otherSpansIn;
     this.#instances = new Set(recordsOfKind(records, "started").map(({ instance }) => instance));
@@ -29,12 +44,17 @@ export class StoredValues {
     const names = new Set([...this.#instances, ...changes.map(({ key }) => key)]);
     const needed = new Set(this.#cited.filter(needsValues).flatMap(valuesOf));
     this.#isWrittenByRun = writtenByRun(apps);
+    this.#isPublic = (text) =>
+      isOrdinary(text) ||
+      names.has(text) ||
+      // Revisions, tokens and times would match a stored counter by chance.
+      /^\d{1,5}$/.test(text) ||
+      (published.includes(text) && spansOf(text, published).some((span) => isWholeWord(published, ...span)));
+    this.#hasCutValue = changes.some(({ value }) => value?.endsWith("…") && !this.#isWrittenByRun(value));
     for (const value of values) {
       if (value === null || needed.has(value) || this.#isWrittenByRun(value)) continue;
-      for (const piece of piecesOf(value.replace(/…( [\da-f]{16})?$/, ""))) {
-        const isCommon = isOrdinary(piece) && (piece !== value || piece.length < DISTINCT_MIN_LENGTH);
-        // Revisions, tokens and times would match a stored counter by chance.
-        if (isCommon || names.has(piece) || /^\d{1,5}$/.test(piece)) continue;
+      for (const piece of piecesOf(value.replace(CUT_END, ""))) {
+        if (this.#isPublic(piece)) continue;
         this.#heads.add(piece.slice(0, HEAD_LENGTH));
         this.#byStart.set(piece.slice(0, START_MAX_LENGTH), piece);
       }
@@ -53,11 +73,16 @@ export class StoredValues {
     return this.#records.map((record) => {
       if (record.kind === "key" && record.value !== null)
         return this.#instances.has(record.value) || this.#isWrittenByRun(record.value)
-          ? record
+          ? { ...record, value: clip(record.value, SHOWN_MAX_LENGTH) }
           : { ...record, value: "" };
       if (record.kind === "verified") return { ...record, output: shared(record.output) };
       return "text" in record ? { ...record, text: shared(record.text) } : record;
     });
+  }
+
+  /** Whether a part of a value may be replaced in every text, because no sentence and no plan has it by chance. */
+  isDistinctive(part: string): boolean {
+    return part.length >= DISTINCT_MIN_LENGTH && !this.#isPublic(part) && !isPhrase(part);
   }
 
   /** The echoes and the unneeded values that a finding may quote, each with the text around it. */
@@ -84,6 +109,8 @@ export class StoredValues {
 
   #spansIn(text: string): readonly Span[] {
     const spans = [...this.#otherSpansIn(text)];
+    for (const { index, 0: word } of this.#hasCutValue ? text.matchAll(LONG_WORD) : [])
+      if (!QUANTITY.test(word) && !isPhrase(word) && !this.#isPublic(word)) spans.push([index, index + word.length]);
     if (this.#heads.size === 0) return spans;
     for (let start = 0; start + HEAD_LENGTH <= text.length; start++) {
       const end = this.#heads.has(text.slice(start, start + HEAD_LENGTH)) ? this.#endOfValueAt(text, start) : null;

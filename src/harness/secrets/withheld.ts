@@ -2,9 +2,10 @@
  * The values that the allow-list withholds. Most of them are no secrets, so the ordinary ones among them must not
  * vanish from every sentence. Each is replaced in its own place in a plan or a command line, and beyond that:
  *
- * - one that is distinctive, such as "k7Fq2x" or a phrase, is replaced in every text, as are its distinctive pieces;
+ * - one that is distinctive, such as "k7Fq2x", is replaced in every text, as are its distinctive pieces;
  * - one or two ordinary words, such as "INFO", are replaced beside their name, and if they are long, also in what an
- *   application printed.
+ *   application printed;
+ * - an application's short phrase, such as "no leader is known" or "DeadlineExceeded", is treated as a long word.
  */
 import { existsSync } from "node:fs";
 import { isAbsolute } from "node:path";
@@ -17,6 +18,12 @@ const ENTRIES_MAX = 100_000;
 const PIECE_MIN_LENGTH = 5;
 const ORDINARY_WORD = /^([A-Z]?[a-z]{1,16}|[A-Z]{1,16})$/;
 const VERSION = /^v?\d{1,2}\.\d{1,2}\.\d{1,2}$/;
+/** A date, a time, or one of the pieces into which a timestamp falls. */
+const TIME =
+  /^(?=.{5})(?!\d+$)(\d{4}-\d\d-\d\d[T ]?)?(\d\d(:\d\d){0,2})?(\.\d{1,9}|\d{1,7}(?=Z))?(Z|[+-]\d\d(:?\d\d)?)?$/;
+const LOOPBACK = /^([a-z]{2,5}:)?(\/\/)?(127\.0\.0\.1|0\.0\.0\.0|localhost|\[::1\])(:\d{1,5})?\/?$/;
+/** More words than these are likelier to be a passphrase than a part of one of our sentences. */
+const PHRASE = /^([A-Za-z]+([,:;]? [A-Za-z]+){2,4}|([a-z]{2,16}|[A-Z][a-z]{1,16})([A-Z][a-z]{1,16}){1,2})$/;
 /** Our messages name etcd's methods, and so may the arguments of a store or of its proxy. */
 const ETCD_METHOD =
   /^(HashKV|RangeStream|DeleteRange|MoveLeader|Lease(Grant|Revoke|KeepAlive|TimeToLive|Leases)|Auth(Enable|Disable|Status)|(Member|User|Role)(Add|Get|List|Remove|Delete|Update|Promote|ChangePassword|(Grant|Revoke)(Role|Permission)))$/;
@@ -30,6 +37,10 @@ const OWN_IDENTIFIER = /^[a-z]+([-.][a-z]+|[A-Z][a-z]+)*([-.][np]\d+)?$/;
 const SETTING =
   /(?:(--vary)[ =]|-set[ =]|(?='))(?:'(apps[^\s=']*)=((?:[^']|'\\'')*)(?:'|$)|(apps[^\s=']*)=([^\s'"`]+))/dg;
 
+/** Match the value of `NAME=VALUE` in a list with semicolons or with spaces, and the password of `NAME:PASSWORD@`. */
+const FIELDS = [/=([^;\n]+)/g, /=(\S+)/g, /:(?!\/\/)(\S{1,256})@/g];
+const JSON_STRING = /"(?:[^"\\\p{Cc}]|\\["\\/bfnrt]|\\u[\da-fA-F]{4})*"/gu;
+
 /** A value that is replaced only between two texts. */
 export interface Quotation {
   readonly before: string;
@@ -39,9 +50,15 @@ export interface Quotation {
 
 /** Whether the text could be a part of any sentence. */
 export function isOrdinary(text: string): boolean {
-  if (VERSION.test(text) || ETCD_METHOD.test(text)) return true;
+  if ([VERSION, TIME, LOOPBACK, ETCD_METHOD].some((pattern) => pattern.test(text))) return true;
   const words = text.split(/[-_./: ]+/).filter((word) => word !== "");
   return words.length <= 2 && words.every((word) => ORDINARY_WORD.test(word) && !UNPRONOUNCEABLE.test(word));
+}
+
+/** Whether the text is a few ordinary words, with spaces or in camel case, which our own sentences could contain. */
+export function isPhrase(text: string): boolean {
+  const isWord = (word: string): boolean => isOrdinary(word) && /[aeiouy]/i.test(word);
+  return PHRASE.test(text) && text.split(/\W+|(?<=[a-z])(?=[A-Z])/).every(isWord);
 }
 
 /** The value and those of its pieces that a program might print alone, such as the password in a connection string. */
@@ -49,7 +66,10 @@ export function piecesOf(value: string): readonly string[] {
   const pieces = [/\n/, /["']/, /[\s"']/, /[\s"'`:@=,;&?|\\()[\]{}<>]/, /[^\p{L}\d+_-]/u].flatMap((separator) =>
     value.split(separator).map((piece) => piece.trim()),
   );
-  const isOfInterest = (piece: string): boolean => /\p{L}/u.test(piece) && !/^(--|[${])/.test(piece);
+  // A password may contain the separators itself.
+  const fields = FIELDS.flatMap((pattern) => [...value.matchAll(pattern)].map(([, field]) => field as string));
+  pieces.push(...fields, ...(value.match(JSON_STRING) ?? []).map((literal) => JSON.parse(literal) as string));
+  const isOfInterest = (piece: string): boolean => /\p{L}|^\d{14,}$/u.test(piece) && !/^(--|[${])/.test(piece);
   return [...new Set([value, ...pieces.filter(isOfInterest)])].filter((piece) => piece.length >= PIECE_MIN_LENGTH);
 }
 
@@ -71,12 +91,14 @@ export class WithheldValues {
   readonly #quotations = new Map<string, Quotation>();
 
   /** `published` has the names that reports show anyway. Throws `RangeError` beyond `ENTRIES_MAX`. */
-  add({ value, name, withheld }: ScreenedValue, published = ""): void {
+  add({ value, name, path, withheld }: ScreenedValue, published = ""): void {
     if (value.includes(REDACTED)) return;
     const spans = withheld.map(({ start, text }): Span => [start, start + text.length]);
-    if (spans.length > 0 || !this.#shown.has(value)) this.#shown.set(value, withoutSpans(value, spans));
+    const shown = withoutSpans(value, spans);
+    if (spans.length > 0 || !this.#shown.has(value)) this.#shown.set(value, shown);
     for (const { text, start } of withheld) {
-      const ownName = /[\w.-]+[= ]["']?$/.exec(value.slice(Math.max(0, start - 100), start))?.[0] ?? "";
+      const ownName =
+        /([\w.-]+[= ]|(?<!\S)-[A-Za-z])["']?$/.exec(value.slice(Math.max(0, start - 100), start))?.[0] ?? "";
       const names = start > 0 ? [ownName] : ["=", ": ", " ", '="', '":"', '": "'].map((sign) => name + sign);
       if (start > 0 ? /^-|=/.test(ownName) : name !== "")
         for (const before of names) this.addQuotation({ before, value: text, after: "" });
@@ -84,8 +106,14 @@ export class WithheldValues {
       if (isAbsolute(text) && existsSync(text)) continue;
       const isProgram = start === 0 && EVALUATES.test(name) && /\w\(.*\)/s.test(text) && /["'`\s]/.test(text);
       const pieces = isProgram ? [text, ...constantsOf(text)] : piecesOf(text);
-      for (const piece of pieces.filter((each) => !published.includes(each))) {
-        if (!isOrdinary(piece)) this.addDistinctive(piece);
+      const isPublished = (piece: string): boolean =>
+        published.includes(piece) || (piece !== text && shown.includes(piece));
+      for (const piece of pieces.filter((each) => !isPublished(each))) {
+        // Only an application's output is searched for words, so the phrases of a store's command stay distinctive.
+        if (path[0] === "apps" && isPhrase(piece)) {
+          this.#longWords.add(piece);
+          this.#addSpellings(spellingsOf(piece).filter((spelling) => spelling !== piece));
+        } else if (!isOrdinary(piece)) this.addDistinctive(piece);
         else if (piece.length >= DISTINCT_MIN_LENGTH && (piece === text || /^[A-Z][a-z]+$|^[a-z]{13,}$/.test(piece)))
           this.#longWords.add(piece);
       }
@@ -94,9 +122,12 @@ export class WithheldValues {
 
   /** Throws `RangeError` beyond `ENTRIES_MAX`. */
   addDistinctive(value: string): void {
+    this.#addSpellings(spellingsOf(value).filter((spelling) => spelling === value || !isOrdinary(spelling)));
+  }
+
+  #addSpellings(spellings: readonly string[]): void {
     this.#requireRoom();
-    for (const spelling of spellingsOf(value))
-      if (spelling === value || !isOrdinary(spelling)) this.#spellings.add(spelling);
+    for (const spelling of spellings) this.#spellings.add(spelling);
   }
 
   /** Throws `RangeError` beyond `ENTRIES_MAX`. */

@@ -91,7 +91,11 @@ test("a script loses each other word, however it is quoted", () => {
       'echo "#" | app; echo "#" > f; x=$(echo "#")',
     'echo "key is Zq9x" # or Zq9y': 'echo "key is #" # or #',
     'app "$(cat Zq9x)" ${KEY:-Zq9x} `get Zq9x`': 'app "$(cat #)" # `get #`',
-    "app <<end\nuser root\nsesame\nend": "app <<end\n#",
+    "app <<end\nuser root\nsesame\nend": "app <<end\n#\nend",
+    "app <<'EOF' >/dev/null; true\nZq9x\n EOF\nEOF\nexec app Zq9y": "app <<'EOF' >/dev/null; true\n#\nEOF\nexec app #",
+    "app <<A 3<<-B\nA\n\tsesame\n\tB\ntrue": "app <<A 3<<-B\nA\n#\n\tB\ntrue",
+    "app <<EOF\nsesame\ntrue": "app <<EOF\n#",
+    "KEYS=(Zq9x Zq9y)": "KEYS=(# #)",
     "app 'open sesame": "app #",
     "app \\\n  Zq9x": "app \\\n  #",
   };

@@ -33,6 +33,8 @@ export const APP_LIMITS: AppLimits = {
 };
 
 const TEXT_MAX_CHARACTERS = 300;
+/** A stored value is recorded so that its parts can be withheld where the application prints them. */
+export const VALUE_MAX_CHARACTERS = 2000;
 
 type Unstamped<Record> = Record extends unknown ? Omit<Record, "atNs" | "app"> : never;
 
@@ -71,8 +73,8 @@ interface Instance {
 }
 
 /** A line or a key as one line of bounded length, without control characters. */
-export function displayText(text: string): string {
-  return detached(clip(text, TEXT_MAX_CHARACTERS).replace(/\p{Cc}/gu, " "));
+export function displayText(text: string, maxCharacters: number = TEXT_MAX_CHARACTERS): string {
+  return detached(clip(text, maxCharacters).replace(/\p{Cc}/gu, " "));
 }
 
 /** Describes a command that did not exit with 0, as the predicate of a sentence. */
