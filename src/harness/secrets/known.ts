@@ -7,9 +7,10 @@ import { existsSync } from "node:fs";
 import { isAbsolute } from "node:path";
 import { instanceNames } from "../apps/model/app.ts";
 import type { AppRecord } from "../apps/model/checks.ts";
+import type { Cell } from "../model/capacity.ts";
 import type { Plan } from "../model/plan.ts";
 import type { WithheldPart } from "./allow-list.ts";
-import { secretsIn } from "./find.ts";
+import { REDACTED, secretsIn } from "./find.ts";
 import { Redactor } from "./redactor.ts";
 import { DISTINCT_MIN_LENGTH, spansOf } from "./spans.ts";
 import { StoredValues } from "./stored-values.ts";
@@ -160,6 +161,16 @@ function storedValuesOf(plan: Plan, records: readonly AppRecord[]): StoredValues
 /** A copy of a text or of plain data without secrets. Call it before rendering, and never on the input of a check. */
 export function redact<Value>(value: Value): Value {
   return known.data(value);
+}
+
+/** The combinations of `--vary`, with a number for each withheld value of a setting, so that they can be told apart. */
+export function numberWithheld(cells: readonly Cell[]): readonly Cell[] {
+  const shown = ([path, value]: [string, Cell[string]]): [string, Cell[string]] => {
+    if (redact({ [path]: value })[path] === value) return [path, value];
+    const values = [...new Set(cells.map((cell) => cell[path]))];
+    return [path, `${REDACTED} (${values.indexOf(value) + 1})`];
+  };
+  return cells.map((cell) => Object.fromEntries(Object.entries(cell).map(shown)));
 }
 
 /** Like `redact`, for a program's output that an error quotes, in which long withheld words are replaced too. */

@@ -41,6 +41,9 @@ const SETTING =
 const FIELDS = [/=([^;\n]+)/g, /=(\S+)/g, /:(?!\/\/)(\S{1,256})@/g];
 const JSON_STRING = /"(?:[^"\\\p{Cc}]|\\["\\/bfnrt]|\\u[\da-fA-F]{4})*"/gu;
 
+/** What stands for a withheld value of `--vary`. */
+const NUMBERED = new RegExp(`^${REDACTED} \\(\\d+\\)$`);
+
 /** A value that is replaced only between two texts. */
 export interface Quotation {
   readonly before: string;
@@ -153,7 +156,8 @@ export class WithheldValues {
 
   /** What is published of a field whose key may be the path of a setting, as in a combination of `--vary`. */
   shownAt(key: string, field: unknown): unknown {
-    return key.startsWith("apps.") && typeof field === "string" && !this.allowsSetting(key, field) ? REDACTED : field;
+    if (!key.startsWith("apps.") || typeof field !== "string" || NUMBERED.test(field)) return field;
+    return this.allowsSetting(key, field) ? field : REDACTED;
   }
 
   spansIn(text: string, isIdentifier: boolean): readonly Span[] {

@@ -5,6 +5,7 @@ import type { AppRecord } from "../../../src/harness/apps/model/checks.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import {
   addSecretsOfPlan,
+  numberWithheld,
   redact,
   withholdStoredValues,
   withoutStoredValues,
@@ -79,4 +80,15 @@ test("a here-document takes no syntax out of the rest of its script", () => {
   const script = (text: string): string => `cat >/dev/null; cat <<EOF\n${text}\nEOF\ntrue`;
   const plan = planOf({ prepare: ["sh", "-c", script("login Zq9xhere >/dev/null; true")] });
   assert.equal(redact(plan).apps?.[0]?.prepare?.[2], script("_REDACTED_"));
+});
+
+test("the withheld values of --vary are numbered, and keep their numbers in data and in sentences", () => {
+  const path = "apps.app.env.LEVEL";
+  const cells = numberWithheld(["INFO", "Zq9xlevel", "debug", "INFO"].map((value) => ({ [path]: value })));
+  const shown = ["_REDACTED_ (1)", "_REDACTED_ (2)", "debug", "_REDACTED_ (1)"];
+  assert.deepEqual(
+    redact(cells).map((cell) => cell[path]),
+    shown,
+  );
+  assert.equal(redact(`met by ${path}=${shown[1]}`), `met by ${path}=${shown[1]}`);
 });

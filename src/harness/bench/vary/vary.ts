@@ -12,7 +12,7 @@ import type { RunOptions, RunResult } from "../../run/options.ts";
 import type { LoadedPlan } from "../../run/plan-file.ts";
 import { saveResult } from "../../run/series/save-result.ts";
 import type { SeriesContext } from "../../run/series/series.ts";
-import { redact } from "../../secrets/known.ts";
+import { numberWithheld, redact } from "../../secrets/known.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
 import { findTargets } from "../target.ts";
 import { conclude } from "./conclude.ts";
@@ -32,11 +32,13 @@ interface VaryOptions<One> extends Schedule, Pick<RunOptions, "reportsDir" | "ke
  * missing or the folder cannot be created.
  */
 export async function varyRuns<One extends Variant & LoadedPlan>(
-  variants: readonly One[],
+  given: readonly One[],
   options: VaryOptions<One>,
   context: SeriesContext,
 ): Promise<ResultDocument> {
   const { reportsDir, budgetMs, rounds } = options;
+  const cells = numberWithheld(given.map(({ cell }) => cell));
+  const variants = given.map((variant, i): One => ({ ...variant, cell: cells[i] }));
   const { name } = (variants[0] as One).plan;
   checkReportsDir(reportsDir);
   await findTargets(variants, reportsDir, context);
@@ -44,7 +46,7 @@ export async function varyRuns<One extends Variant & LoadedPlan>(
   const limit = rounds === null ? `within ${Math.round(budgetMs / 1000)} s` : `in ${plural(rounds, "round")}`;
   context.progress.log(`${plural(variants.length, "combination")} of ${name} ${limit}`);
   const run = async (variant: One, seed: number, progress: Progress): Promise<RunResult> => {
-    const result = await options.run(variant, seed, folder, progress);
+    const result = await options.run(given[variants.indexOf(variant)] as One, seed, folder, progress);
     // The members' data says nothing about a missed threshold, which many of these runs are expected to have.
     if (!options.keep && withoutThresholds(result).verdict.outcome.reasons.length === 0)
       rmSync(join(folder, result.samples.run, RUN_FILES.data), { recursive: true, force: true });
