@@ -82,6 +82,8 @@ export class StoredValues {
 
   /** Whether a part of a value may be replaced in every text, because no sentence and no plan has it by chance. */
   isDistinctive(part: string): boolean {
+    // A word that only might come from a cut value could as well be a message in the application's source.
+    if (this.#hasCutValue && this.#endOfValueAt(part, 0) === null) return false;
     return part.length >= DISTINCT_MIN_LENGTH && !this.#isPublic(part) && !isPhrase(part);
   }
 
@@ -110,7 +112,8 @@ export class StoredValues {
   #spansIn(text: string): readonly Span[] {
     const spans = [...this.#otherSpansIn(text)];
     for (const { index, 0: word } of this.#hasCutValue ? text.matchAll(LONG_WORD) : [])
-      if (!QUANTITY.test(word) && !isPhrase(word) && !this.#isPublic(word)) spans.push([index, index + word.length]);
+      if (!QUANTITY.test(word) && !isPhrase(word) && !word.split("/").every(isOrdinary) && !this.#isPublic(word))
+        spans.push([index, index + word.length]);
     if (this.#heads.size === 0) return spans;
     for (let start = 0; start + HEAD_LENGTH <= text.length; start++) {
       const end = this.#heads.has(text.slice(start, start + HEAD_LENGTH)) ? this.#endOfValueAt(text, start) : null;

@@ -64,9 +64,10 @@ test("a phrase is withheld from an application's output, and stays in other sent
 });
 
 test("once a stored value is cut, every word that could be from its end is withheld", () => {
-  const line = "2027-01-05T18:26:23.059Z app-n1 connected in 1234.567ms: a34a56d6251f305a bob@corp.example";
+  const line = "2027-01-05T18:26:23.059Z app-n1 /usr/bin/sh connected in 1234.567ms: a34a56d6251f305a bob@corp.example";
   assert.deepEqual(printed(planOf({}), ["{}"], [line]), [line]);
   assert.deepEqual(printed(planOf({}), ['{"pad":"x x …'], [line]), [line.replace(/a34.*/, "# #")]);
+  assert.equal(redact('print("bob@corp.example")'), 'print("bob@corp.example")');
 });
 
 test("a password is withheld whole after its option, in a URL and out of JSON or a connection string", () => {
