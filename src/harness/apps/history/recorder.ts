@@ -34,7 +34,7 @@ export const APP_LIMITS: AppLimits = {
 
 const TEXT_MAX_CHARACTERS = 300;
 /** A stored value is recorded so that its parts can be withheld where the application prints them. */
-export const VALUE_MAX_CHARACTERS = 2000;
+const VALUE_MAX_CHARACTERS = 2000;
 
 type Unstamped<Record> = Record extends unknown ? Omit<Record, "atNs" | "app"> : never;
 
@@ -73,7 +73,16 @@ interface Instance {
 }
 
 /** A line or a key as one line of bounded length, without control characters. */
-export function displayText(text: string, maxCharacters: number = TEXT_MAX_CHARACTERS): string {
+export function displayText(text: string): string {
+  return boundedLine(text, TEXT_MAX_CHARACTERS);
+}
+
+/** Like `displayText`, for a value that an application has stored. */
+export function storedText(value: string): string {
+  return boundedLine(value, VALUE_MAX_CHARACTERS);
+}
+
+function boundedLine(text: string, maxCharacters: number): string {
   return detached(clip(text, maxCharacters).replace(/\p{Cc}/gu, " "));
 }
 

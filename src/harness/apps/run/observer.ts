@@ -14,7 +14,7 @@ import type { Journal } from "../../run/journal.ts";
 import { electionTimeoutMsOf } from "../../run/observe/recovery.ts";
 import { unfinished } from "../checks/exits.ts";
 import type { Applications } from "../cluster/applications.ts";
-import { AppRecorder, displayText, VALUE_MAX_CHARACTERS } from "../history/recorder.ts";
+import { AppRecorder, displayText, storedText } from "../history/recorder.ts";
 import { AppIntervals } from "../metrics/intervals.ts";
 import type { MeasuredApp } from "../metrics/summary.ts";
 import type { App } from "../model/app.ts";
@@ -170,7 +170,7 @@ export class AppObserver {
           recorder.add({
             kind: "key",
             key: displayText(key),
-            value: value && displayText(value, VALUE_MAX_CHARACTERS),
+            value: value && storedText(value),
             revision,
           });
         return;
