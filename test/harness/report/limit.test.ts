@@ -59,7 +59,7 @@ slowTest("a generator that was busy waiting for a core is not blamed for the hos
   assert.match(caveatLine(valueCaveats([waiting])), /because the load generator waited for a core\.$/);
   assert.match(caveatLine(valueCaveats([busy])), /because the load generator was saturated\.$/);
   assert.match(valueCaveats([waiting])[0].detail, /waited for a core\.$/);
-  assert.equal(waiting.caveat, busy.caveat);
+  assert.equal(waiting.caveat, "a lower bound, because the load generator waited for a core");
 });
 
 test("a generator that waited for a core is not called saturated where no other limit is named", () => {
