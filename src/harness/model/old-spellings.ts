@@ -88,17 +88,16 @@ export const SUITE_POSITION: Position = {
   },
 };
 
-/** The positions in a map from the paths of a plan's settings to their values. */
+/**
+ * The positions of the values in a map of a plan's settings. The paths are renamed only once the map has become a list,
+ * because it may have both spellings of one path, and each of them is applied in its turn.
+ */
 function settingsPosition(values: Fields): Position {
-  const settings = Object.keys(values).map((written) => ({ written, ...standardSetting(written) }));
-  return {
-    keys: Object.fromEntries(settings.map(({ written, path }) => [written, path])),
-    under: Object.fromEntries(settings.map(({ path, position = {} }) => [path, position])),
-  };
+  return { under: Object.fromEntries(Object.keys(values).map((path) => [path, standardSetting(path).position])) };
 }
 
 /** The standard form of a path as `--set` takes it, and the position of its value. */
-export function standardSetting(path: string): { readonly path: string; readonly position: Position | undefined } {
+export function standardSetting(path: string): { readonly path: string; readonly position: Position } {
   // The second step in one of these lists selects an item. Only a phase's name may contain dots.
   const [start = "", list] =
     /^(phases)\..+?(?=\.ask(?:\.|$)|$)/.exec(path) ?? /^(faults|thresholds)\.[^.]+/.exec(path) ?? [];
@@ -108,7 +107,7 @@ export function standardSetting(path: string): { readonly path: string; readonly
     position = lookUp(position?.under, key);
     return key;
   });
-  return { path: start + steps, position };
+  return { path: start + steps, position: position ?? {} };
 }
 
 /** Learns of a key that was renamed. `path` ends in the standard key, which the map may have had too. */

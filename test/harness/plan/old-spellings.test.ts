@@ -1,17 +1,20 @@
 /** A plan file in the old spellings opens as the same plan, but nothing else accepts or offers them. */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
 import { z } from "zod";
-import { inStandardSpelling, SUITE_POSITION } from "../../../src/harness/model/old-spellings.ts";
+import { inStandardSpelling, SUITE_POSITION, standardSetting } from "../../../src/harness/model/old-spellings.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import { alternativesOf, type JsonSchema, schemaAt } from "../../../src/harness/plan/json-schema.ts";
 import { parsePlan, planJsonSchema, planText } from "../../../src/harness/plan/plan.ts";
 import { withPlugin } from "../../../src/harness/plugins/plugin.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { loadPlanFile } from "../../../src/harness/run/plan-file.ts";
+import { loadSuite } from "../../../src/harness/suite/load.ts";
 import { targetJsonSchema } from "../../../src/harness/targets/file/schema.ts";
+import { temporaryDirectory } from "../cluster/support.ts";
 
 const RELEASED = readFileSync("test/harness/plan/released-spellings.yaml", "utf8");
 /** The plan.json that release 2d1094b wrote for released-spellings.yaml. */
@@ -159,33 +162,52 @@ faults: ${list}`;
 });
 
 test("the paths and values of a suite's settings are renamed by position", () => {
-  const set = {
-    "phases.ask.ask": "leader",
-    "phases.v1.2.ask.put": "leader",
-    "phases.ask.duration": "1s",
-    "faults.way.partition.way": "in",
-    "faults.0.ring.as": "break",
-    "faults.1.own.as": "break",
-    "faults.+": { disk: { is: "forgetful" } },
-    "thresholds.+": "put.rate.rate>1/s",
-    leases: { through: "every" },
-    "flags.a.rate": "put.p.rate",
-  };
-  const entry = { set, optionalSettings: ["faults.1.defragment.together"], limits: ["put.p.p999+10%"] };
+  for (const [path, value, expected] of [
+    ["phases.ask.ask", "leader", ["phases.ask.via", "leader"]],
+    ["phases.v1.2.ask.put", "leader", ["phases.v1.2.via.put", "leader"]],
+    ["phases.ask.duration", "1s", ["phases.ask.duration", "1s"]],
+    ["faults.way.partition.way", "in", ["faults.way.partition.direction", "in"]],
+    ["faults.0.ring.as", "break", ["faults.0.ring.as", "truncate"]],
+    ["faults.1.own.as", "break", ["faults.1.own.as", "break"]],
+    ["faults.+", { disk: { is: "forgetful" } }, ["faults.+", { disk: { is: "lossy" } }]],
+    ["thresholds.+", "put.rate.rate>1/s", ["thresholds.+", "put.rate.throughput>1/s"]],
+    ["leases", { through: "every" }, ["leases", { via: "every" }]],
+    ["flags.a.rate", "put.p.rate", ["flags.a.rate", "put.p.rate"]],
+  ]) {
+    const { set } = inStandardSpelling({ plans: [{ set: { [path]: value } }] }, SUITE_POSITION).plans[0];
+    assert.deepEqual([standardSetting(path).path, set[path]], expected);
+  }
+  const entry = { optionalSettings: ["faults.1.defragment.together"], limits: ["put.p.p999+10%"] };
   assert.deepEqual(inStandardSpelling({ plans: [entry] }, SUITE_POSITION).plans[0], {
-    set: {
-      "phases.ask.via": "leader",
-      "phases.v1.2.via.put": "leader",
-      "phases.ask.duration": "1s",
-      "faults.way.partition.direction": "in",
-      "faults.0.ring.as": "truncate",
-      "faults.1.own.as": "break",
-      "faults.+": { disk: { is: "lossy" } },
-      "thresholds.+": "put.rate.throughput>1/s",
-      leases: { via: "every" },
-      "flags.a.rate": "put.p.rate",
-    },
     optionalSettings: ["faults.1.defragment.concurrency"],
     limits: ["put.p.p99.9+10%"],
   });
+});
+
+test("a suite may set both spellings of a path, which are applied in their order", async (t) => {
+  const folder = temporaryDirectory(t);
+  const phase = (name: string) => ({
+    name,
+    open: { ratePerSecond: 9 },
+    duration: "1s",
+    mix: { put: 1 },
+    ask: "leader",
+  });
+  writeFileSync(join(folder, "p.yaml"), JSON.stringify({ name: "p", phases: ["a", "b", "c"].map(phase) }));
+  for (const [set, expected] of [
+    ["phases.0.ask: null, phases.0.via: follower", ["follower", "leader", "leader"]],
+    ["phases.0.via: follower, phases.0.ask: null", ["any", "leader", "leader"]],
+    ["<<: { phases.0.ask: any }, phases.0.via: follower", ["follower", "leader", "leader"]],
+    // Between the two, the path comes to mean another phase.
+    ["phases.1.ask: follower, phases.0: null, phases.1.via: any", ["follower", "any"]],
+  ]) {
+    const file = join(folder, "suite.yaml");
+    writeFileSync(file, `{ name: s, budget: 30m, mustFail: null, plans: [{ plan: p.yaml, set: { ${set} } }] }`);
+    const [{ plan }] = (await loadSuite(file, { registry: BUILT_IN, target: ["ts"] })).entries;
+    assert.deepEqual(
+      plan.phases.map(({ via = "any" }) => via),
+      expected,
+      set,
+    );
+  }
 });

@@ -2,7 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { SUITE_POSITION } from "../../model/old-spellings.ts";
+import { SUITE_POSITION, standardSetting } from "../../model/old-spellings.ts";
 import { withoutOfficial } from "../../model/plan.ts";
 import { refuseOtherKind } from "../../plan/file-kind.ts";
 import { settingTexts } from "../../plan/settings.ts";
@@ -273,7 +273,7 @@ function entriesOf(data: SuiteSettings, targets: readonly string[] | null): read
 }
 
 function specOf(name: EntrySpec["kind"], entry: EntrySettings, against: string | null): EntrySpec {
-  const { plan: argument, rate, duration, members, budget, thresholds = [] } = entry;
+  const { plan: argument, rate, duration, members, budget, set = {}, thresholds = [] } = entry;
   const kind = ENTRY_KINDS[name];
   const common = {
     part: kind.part,
@@ -285,7 +285,7 @@ function specOf(name: EntrySpec["kind"], entry: EntrySettings, against: string |
       ...(members === undefined ? {} : { members }),
       ...(budget === undefined ? {} : { budget }),
     },
-    set: settingTexts(entry.set),
+    set: Object.entries(set).flatMap(([path, value]) => settingTexts({ [standardSetting(path).path]: value })),
     thresholds,
     metrics: entry.metrics ?? [],
     ...(entry.optional === true && { isOptional: true as const }),
