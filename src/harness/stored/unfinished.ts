@@ -15,6 +15,7 @@ import { HistoryError } from "./reader.ts";
 import { isUnfinished, jsonLines, RUN_FILES } from "./run-files.ts";
 import { typedEvent } from "./upgrade/causes.ts";
 import { typedEnvironment } from "./upgrade/qualifiers.ts";
+import { standardCommand } from "./upgrade/spellings.ts";
 
 export interface UnfinishedRun {
   readonly header: UnfinishedHeader;
@@ -60,5 +61,6 @@ export function readUnfinished(folder: string): UnfinishedRun {
   const header = parseStored(first, UNFINISHED_HEADER, `${path}:1`);
   const events = rest.map((line, i) => typedEvent(parseStored(line, EVENT, `${path}:${i + 2}`)));
   const environment = typedEnvironment(header.environment);
-  return { header: { ...header, environment }, events: events.sort((a, b) => a.atNs - b.atNs) };
+  const command = standardCommand(header.command);
+  return { header: { ...header, command, environment }, events: events.sort((a, b) => a.atNs - b.atNs) };
 }

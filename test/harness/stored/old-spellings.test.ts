@@ -10,9 +10,10 @@ import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { questionHashes } from "../../../src/harness/reproduce/bisect/bisect.ts";
 import { resumeRecord } from "../../../src/harness/reproduce/bisect/record.ts";
 import { loadPlanFile, readThresholdFile } from "../../../src/harness/run/plan-file.ts";
-import { readPlan, readVerdict } from "../../../src/harness/stored/run-files.ts";
+import { readPlan, readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
-import { standardVerdict } from "../../../src/harness/stored/upgrade/spellings.ts";
+import { markUnfinished, readUnfinished } from "../../../src/harness/stored/unfinished.ts";
+import { standardCommand, standardVerdict } from "../../../src/harness/stored/upgrade/spellings.ts";
 import { fingerprintOf } from "../../../src/harness/suite/file/fingerprint.ts";
 import { loadSuite } from "../../../src/harness/suite/load.ts";
 import { digestOf } from "../../../src/harness/suite/run/digest.ts";
@@ -112,6 +113,40 @@ test("the commands in a history can be pasted", () => {
       "faultline run safety --target ts --rate 20 --duration 8s --threshold 'put.run.errors < 50%'",
     ],
   );
+});
+
+test("a stored command has the standard spellings inside the values of --set too", () => {
+  for (const [stored, standard = stored] of [
+    [
+      "'faults.+={ nemesis: { each: 200ms, rest: 1s } }'",
+      "'faults.+={ nemesis: { faultDuration: 200ms, quietPeriod: 1s } }'",
+    ],
+    ["'phases=[ { name: ask, ask: leader } ]'", "'phases=[ { name: ask, via: leader } ]'"],
+    [`'faults.0.ring.as="break"'`, "faults.0.ring.as=truncate"],
+    [String.raw`'faults.0={ring: {as: '\''break'\''}}'`, "'faults.0={ ring: { as: truncate } }'"],
+    ["'phases.my phase.ask=leader'", "'phases.my phase.via=leader'"],
+    ["'phases=[{name: 1.10, via: leader}]'"],
+    ["'env={ask: [redacted]x}'"],
+  ])
+    assert.equal(
+      standardCommand(`faultline run p --set ${stored} --seed 1`),
+      `faultline run p --set ${standard} --seed 1`,
+    );
+});
+
+test("the command of a killed run can be pasted", (t) => {
+  const folder = temporaryDirectory(t);
+  const { run, startedAt, environment } = readSamples(`${FOLDER}/run`);
+  const header = {
+    format: 1,
+    harness: { pid: 1, start: "0" },
+    run,
+    startedAt,
+    environment,
+    command: "faultline run promises --set phases.0.ask=any",
+  };
+  markUnfinished(folder, { header, events: [] });
+  assert.equal(readUnfinished(folder).header.command, "faultline run safety --set phases.0.via=any");
 });
 
 test("an interrupted suite run resumes, with the values that it had measured", async (t) => {

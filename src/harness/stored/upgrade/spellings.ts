@@ -1,5 +1,8 @@
 /** Where the results of releases up to 0.9.0 repeat the old spellings of their plans and suite files. */
 
+import { isDeepStrictEqual } from "node:util";
+import { parse, stringify } from "yaml";
+import { shellWord, shellWords } from "../../../base/shell-word.ts";
 import { standardName } from "../../model/metric.ts";
 import {
   inStandardSpelling,
@@ -90,8 +93,21 @@ function isOldSelfCheck({ part, plan }: Pick<SuiteEntry, "plan" | "part">): bool
 export function standardCommand(command: string): string {
   return withStandardMeasures(command)
     .replace(new RegExp(`(?<= (?:run|--plan|bisect) )${OLD_PLAN.name}(?= |$)`), OLD_PLAN.standard)
-    .replaceAll(/(?<= --set '?)([^\s=']+)=([^\s']*)/g, (_, written: string, value: string) => {
-      const { path, position = {} } = standardSetting(written);
-      return `${path}=${inStandardSpelling(value, position)}`;
-    });
+    .replaceAll(/(?<= --set )(?:'[^']*'|\\'|[^ '\\])+/g, standardSettingWord);
+}
+
+/** `word` is PATH=VALUE, quoted for a shell. A value without old spellings stays as it was typed. */
+function standardSettingWord(word: string): string {
+  const [, written, text] = /^([^=]+)=(.*)$/s.exec(shellWords(word)?.[0] ?? "") ?? [];
+  if (written === undefined || text === undefined) return word;
+  const { path, position } = standardSetting(written);
+  try {
+    const value: unknown = parse(text, { merge: true, logLevel: "error" });
+    const standard = inStandardSpelling(value, position);
+    const oneLine = { collectionStyle: "flow", blockQuote: false, lineWidth: 0 } as const;
+    return shellWord(`${path}=${isDeepStrictEqual(standard, value) ? text : stringify(standard, oneLine).trimEnd()}`);
+  } catch {
+    // A value whose secret was redacted may no longer be YAML. That must not keep the result from opening.
+    return shellWord(`${path}=${text}`);
+  }
 }
