@@ -155,7 +155,7 @@ test("a killed run's processes end, it can be reported and packed, and the next 
   assert.equal(processes.length, 4);
   await eventually(() => !processes.some(isRunning), "the watchdog ends every process");
   const pack = await faultline("pack", run);
-  assert.match(pack.stdout, /^# Inconclusive: the run was killed/, pack.stderr);
+  assert.match(pack.stdout, /^# the run was killed/, pack.stderr);
   rmSync(join(run, "verdict.json"));
   const report = await faultline("report", run);
   assert.equal(report.code, 0, report.stderr);

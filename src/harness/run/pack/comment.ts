@@ -47,15 +47,15 @@ interface PackedRun {
 export function packComment(run: PackedRun): string {
   const { plan, verdict, divergence, circumstances, events, environment, rates, needsTrust } = run;
   const reported = withoutDoubts(verdict);
-  // The comment has no status beside its headline.
-  const headline = verdict.outcome.status === "INCONCLUSIVE" ? `Inconclusive: ${verdict.headline}` : reported.headline;
   const { proof } = verdictHead({ ...reported, ...(divergence && { divergence }) }, "see x-evidence");
   const bugs = (verdict.knownBugs ?? []).map((bug) => knownBugText(bug, verdict));
   const expected = new Set(failuresIn(verdict.outcome.reasons).map(expectation));
   const missed = (verdict.thresholds ?? []).filter((threshold) => threshold.verdict === "missed");
   const lines = [
-    headline,
+    verdict.headline,
     ...section("What happened", [
+      // Not every headline implies this status.
+      ...(verdict.outcome.status === "INCONCLUSIVE" ? ["The run neither passed nor failed."] : []),
       ...proof,
       ...circumstances,
       ...(events.some(isPowerLoss) ? [POWER_LOSS] : []),
