@@ -4,6 +4,7 @@
  * old phrases are replaced. The other upgrades search the old sentences for facts, so these functions come last.
  */
 import { z } from "zod";
+import { coverageText } from "../../model/coverage.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { Environment } from "../../model/samples.ts";
 import type { CheckResult } from "../../model/verdict.ts";
@@ -66,7 +67,16 @@ export function rewordedEvidence(evidence: Evidence): Evidence {
     summary: withPhrasesReplaced(summary, [evidence]),
     ...(details && { details: details.map((line) => withPhrasesReplaced(line, [evidence])) }),
   };
-  return reworded(evidence, replaced, ["rewording", "caveats"]);
+  return withCoverageText(reworded(evidence, replaced, ["rewording", "caveats"]));
+}
+
+/** This sentence had no `shown`, because it was displayed from `coverage`. The names of a run may precede it. */
+function withCoverageText(evidence: Evidence): Evidence {
+  const { coverage, summary, example } = evidence;
+  if (coverage === undefined) return evidence;
+  const rewrite = (sentence: string): string =>
+    sentence.replace(/Availability was (?:not )?checked.*/, coverageText(coverage));
+  return { ...evidence, summary: rewrite(summary), ...(example !== undefined && { example: rewrite(example) }) };
 }
 
 /** `quoted` is the evidence, as it was stored, whose summaries the headline may contain. */

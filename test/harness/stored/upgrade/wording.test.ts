@@ -142,3 +142,15 @@ test("0.9.0: nor do a hunt's summary, a bisection's record and the results of ep
   for await (const result of readEpochResults(folder)) results.push(result);
   assert.deepEqual(results, [{ ...epoch, checks: [{ ...check, summary: "As shown" }], liveness: [expected] }]);
 });
+
+test("0.9.0: the sentence on availability is the one that was displayed, after the name of its run", () => {
+  const folder = "test/harness/stored/19cfc540/spellings";
+  const suites = join(folder, "suites");
+  const history = readSuiteHistory(suites);
+  for (const value of [readVerdict(join(folder, "run")), history, readJournals(suites, "old")]) {
+    assert.match(JSON.stringify(value), /Availability was checked before the faults/);
+    assert.doesNotMatch(JSON.stringify(value), /% of the requests/);
+  }
+  const { summary } = history.suiteRuns[0].outcome.notes.find(({ coverage }) => coverage !== undefined);
+  assert.match(summary, /^promises on ts: Availability was checked before the faults/);
+});

@@ -2,7 +2,6 @@
 
 import { createHash } from "node:crypto";
 import { basename } from "node:path";
-import { coverageText } from "../../../model/coverage.ts";
 import { divergenceTitle } from "../../../model/divergence.ts";
 import { failureText } from "../../../model/failure.ts";
 import { clip, formatCount, formatDuration, formatShare, plural } from "../../../model/format.ts";
@@ -161,10 +160,10 @@ function shrunkNotes({ after, stoppedBy }: ShrunkPlan): string {
 
 function waiverTable(outcome: Outcome): Block {
   const rows = evidenceOf(redact(outcome)).flatMap((evidence) => {
-    const { waived, coverage } = evidence;
+    const { waived } = evidence;
     // A doubt still blocks, and is among the reasons.
     if (waived === undefined || evidence.kind === "inconclusive") return [];
-    const text = coverage === undefined ? qualifiedSummary(evidence) : coverageText(coverage);
+    const text = qualifiedSummary(evidence);
     return [[WAIVERS[waived.by].shown, clip(text, TEXT_MAX_LENGTH), formatCount(waived.count ?? 1)]];
   });
   return { columns: [{ title: "waived", kind: "text" }, { title: "evidence", kind: "text" }, "count"], rows };

@@ -154,7 +154,8 @@ test("the pairs that have yet to meet take one line for each state or activity",
 
 test("requests that a fault excused are not counted as errors", async () => {
   const coverage = { runs: 1, requests: 1646, checkedRequests: 0, runsWithFailover: 0, runsWithLoadAfterFaults: 0 };
-  const note = waive("explained-by-fault", { subject: "liveness", kind: "liveness", summary: "", coverage }, 1646);
+  const summary = "Availability was not checked";
+  const note = waive("explained-by-fault", { subject: "liveness", kind: "liveness", summary, coverage }, 1646);
   const { page } = await saved(resultOf({ ...PASSED, evidence: [note] }));
   assert.match(
     textOf(page),
