@@ -1,7 +1,8 @@
 /** Decides what `shrink`, `fixed` and `bisect` follow from run to run: a failure, or a missed threshold. */
 import { assert } from "../../../base/assert.ts";
 import { shellWord } from "../../../base/shell-word.ts";
-import { readThresholds } from "../../metrics/thresholds.ts";
+import { knownMetrics, unitOf, whyTooShort } from "../../metrics/known.ts";
+import { readThresholds, unknownMetricText } from "../../metrics/thresholds.ts";
 import { type Failure, failureText, followedName } from "../../model/failure.ts";
 import { standardName } from "../../model/metric.ts";
 import type { Plan } from "../../model/plan.ts";
@@ -104,7 +105,8 @@ function chooseThreshold(source: string, recorded: Failed | null, plan: Plan, na
   // `--threshold` may have repeated one of the plan's.
   const planned = [...new Map(readThresholds(plan).thresholds.map((one) => [one.text, one])).values()];
   const [first, ...others] = thresholdsNamed(name, planned);
-  if (first === undefined) throw new RunError(`${source} ${lackText(name, planned)}`, "usage");
+  if (first === undefined)
+    throw new RunError(whyImpossible(name, plan) ?? `${source} ${lackText(name, planned)}`, "usage");
   const followed: FollowedThreshold = { kind: "threshold", limits: [first, ...others] };
   if (recorded === null) return followed;
   const result = resultIn(recorded, followed);
@@ -114,6 +116,16 @@ function chooseThreshold(source: string, recorded: Failed | null, plan: Plan, na
   if (!followed.limits.every(isRecorded)) return followed;
   const outcome = result.verdict === "met" ? "met" : "could not decide";
   throw new RunError(`${source} ${outcome} the ${nameOf(followed)}: ${measuredText(result)}`, "usage");
+}
+
+/** Why the plan cannot have the threshold that `name` selects, so that adding it would be refused. Null if it can. */
+function whyImpossible(name: string, plan: Plan): string | null {
+  const [, metric = "", limit] = THRESHOLD_NAME.exec(name) ?? [];
+  const known = knownMetrics(plan);
+  if (unitOf(metric, known) === undefined) return `--check: ${unknownMetricText(metric, known)}`;
+  const thresholds = limit === undefined ? [] : [`${metric} ${limit}`];
+  const why = readThresholds({ ...plan, thresholds }).errors[0]?.message ?? whyTooShort(standardName(metric), plan);
+  return why === null ? null : `--check: ${why}`;
 }
 
 function lackText(name: string, planned: readonly Threshold[]): string {

@@ -57,6 +57,9 @@ test("a name that cannot be followed is refused with what can", () => {
       "put.run.p99",
       /no threshold on put.run.p99 \(it has put.run.max < 9s, .*--set 'thresholds.\+=put.run.p99 </,
     ],
+    [run(8), "put.run.longest", /: --check: unknown metric "put.run.longest"; put.run has .*max/],
+    [null, "put.rnu.max < 1s", /: --check: unknown metric "put.rnu.max"; did you mean put.run.max\?$/],
+    [null, "put.run.max < soon", /: --check: put.run.max: /],
     [run(8), "put.run.max", /RUN met the threshold put.run.max < 9s: 1.00 s/],
     [run(8, 10, { isStalled: true }), "put.run.max", /RUN could not decide .*, but the host stalled$/],
   ];
