@@ -11,6 +11,7 @@ import { onSamePath } from "../../harness/model/proxies.ts";
 import { addVaried, loadGrid, settingsOfCell } from "../../harness/plan/grid.ts";
 import { withThresholds } from "../../harness/plan/overrides.ts";
 import { scaleOf } from "../../harness/plan/scale.ts";
+import { noSuchPlan } from "../../harness/plan/shipped.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { type Limit, limitsOf } from "../../harness/report/text/limit.ts";
 import { writtenBytesOf } from "../../harness/run/external/written-bytes.ts";
@@ -58,7 +59,7 @@ const OPTIONS = {
   plan: argument(
     "[plan]",
     "a plan file, a run folder, the name of a built-in plan such as quickstart, or - for standard input",
-  ),
+  ).with({ whenMissing: () => noSuchPlan("") }),
   ...section("Choose the store:", {
     target: option("<target>", `the store to test (overrides the plan): ${TARGET_FORMS}`),
     upgradeTo: option(

@@ -64,6 +64,9 @@ export function defineCommand<All extends Declarations>(definition: Definition<A
       for (const [i, key] of positionals.entries()) {
         values[key] = command.processedArgs[i];
         texts.set(key, [values[key] ?? []].flat());
+        // This comes before the outputs are checked, because an output option may have taken the argument.
+        const whenMissing = options[key]?.syntax.whenMissing;
+        if (values[key] === undefined && whenMissing !== undefined) throw new CommandError(whenMissing());
       }
       if (values["verbose"] && values["quiet"]) throw new CommandError("--verbose cannot be used with --quiet");
       if (values["open"] && values["list"]) throw new CommandError("--open cannot be used with --list");

@@ -16,6 +16,8 @@ interface Syntax {
   readonly isRepeatable?: true;
   readonly isRequired?: true;
   readonly defaultText?: string;
+  /** The error for an argument that the command cannot do without, if it has more to say than the parser. */
+  readonly whenMissing?: () => string;
   /** The title of the option's section in the help. */
   readonly heading?: string;
   /** Another name, which the help shows first and repeat commands use. */
@@ -45,7 +47,7 @@ export class Option<Value> {
     return new Option({ ...this.syntax, isRequired: true });
   }
 
-  with(more: Pick<Syntax, "heading" | "alias" | "isPinned" | "repeatAs">): Option<Value> {
+  with(more: Pick<Syntax, "heading" | "alias" | "isPinned" | "repeatAs" | "whenMissing">): Option<Value> {
     return new Option({ ...this.syntax, ...more });
   }
 

@@ -4,6 +4,7 @@ import { InvalidArgumentError } from "commander";
 import { nodeCommand } from "../../base/node-options.ts";
 import { faultlineVersion } from "../../harness/host/package.ts";
 import type { Shard } from "../../harness/model/suite-run.ts";
+import { noSuchSuite } from "../../harness/plan/shipped.ts";
 import { randomSeed } from "../../harness/run/plan-file.ts";
 import { requireConfined } from "../../harness/stored/confined-path.ts";
 import { readSuiteHistory } from "../../harness/stored/suite-history.ts";
@@ -37,7 +38,9 @@ import { isInteractiveTerminal, warningsAtStart } from "./start.ts";
 const SHARDS_MAX = 1000;
 
 const OPTIONS = {
-  file: argument("[suite]", "a suite file, or the name of a built-in suite: nightly, pull-request, release"),
+  file: argument("[suite]", "a suite file, or the name of a built-in suite: nightly, pull-request, release").with({
+    whenMissing: () => noSuchSuite(""),
+  }),
   target: repeatable("<target>", `a store to test (overrides the suite's targets; repeatable): ${TARGET_FORMS}`),
   against: option(
     "<target>",
