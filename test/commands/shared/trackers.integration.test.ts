@@ -19,7 +19,11 @@ const SUITE = "{ name: own, budget: 10m, mustFail: null, plans: [{ plan: steady,
 /** Runs faultline with both options, over the files of an earlier command, and returns what they then hold. */
 function exportedBy(folder: string, ...args: string[]) {
   const files = [join(folder, "bencher.json"), join(folder, "perfdash.json")];
-  for (const file of files) writeFileSync(file, '"earlier"');
+  const earlier = [
+    { "own: put.steady.p99": { latency: { value: 1 } } },
+    { version: "v1", dataItems: [{ data: { p99: 1 }, unit: "ms", labels: { Plan: "own" } }] },
+  ];
+  for (const [i, file] of files.entries()) writeFileSync(file, `${JSON.stringify(earlier[i], null, 2)}\n`);
   const words = [FAULTLINE, ...args, "--bencher", files[0], "--perfdash", files[1]];
   const { status, stderr } = spawnSync(process.execPath, words, { encoding: "utf8" });
   const [bencher, perfdash] = files.map((file) => JSON.parse(readFileSync(file, "utf8")));

@@ -329,7 +329,9 @@ test("an invalid size, target or folder gives a one-line error", async () => {
 });
 
 test("--json prints the endpoints on the ports that --port asks for, unless those are taken", async () => {
-  const ports = new Ports();
+  // Neither other runs nor outgoing connections draw from this range, so the port stays free after its release.
+  let candidate = 32_000;
+  const ports = new Ports(() => candidate++);
   const port = await ports.reserve();
   const args = ["--members", "1", "--json", "--port", `${port}`];
   const refused = await faultline("up", "--out", mkdtempSync(join(folder, "taken-")), ...args);

@@ -178,9 +178,9 @@ test("resource limits apply; a small disk keeps its data across a restart, and c
   assert.equal(HostConfig.NanoCpus, 750_000_000);
   assert.equal(HostConfig.Memory, 640 * 1024 * 1024);
   assert.equal(HostConfig.MemorySwap, HostConfig.Memory);
-  const { filesystem, warnings } = await cluster.host.storage();
+  const { filesystem, qualifiers } = await cluster.host.storage();
   assert.equal(filesystem, "tmpfs");
-  assert.match(warnings.join(), /the data is in memory/);
+  assert.deepEqual(qualifiers, [{ kind: "in-memory", filesystem: "tmpfs" }]);
   const client = clientOf(t, (cluster.members[0] as Cluster["members"][number]).clientEndpoint);
   await client.kv.put({ key: "before", value: "v" }, LONG_TIMEOUT);
   await cluster.kill("n1");
