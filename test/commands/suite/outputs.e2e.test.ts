@@ -4,6 +4,7 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { faultlineVersion } from "../../../src/harness/host/package.ts";
+import { qualifiedText } from "../../../src/harness/model/qualifier-texts.ts";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
 import { Faultline, faultline, Workspace } from "../../support/faultline.ts";
 
@@ -56,9 +57,12 @@ test("a missed --thresholds entry shows in every output, and gives exit code 1",
   );
   const xml = readFileSync(junit, "utf8");
   assert.match(xml, /<testsuite name="faultline own" tests="1" failures="1" errors="0" skipped="0" /);
-  assert.match(
-    xml,
-    /name="tiny\.yaml on ts" time="[1-9][\d.]+"><failure message="tiny\.yaml on ts: put\.steady\.outage &lt; 1us: missed in 3 of 3 runs">/,
+  // A stall of the host adds a caveat, which the JSON has as a qualifier.
+  const missed = "tiny.yaml on ts: put.steady.outage < 1us: missed in 3 of 3 runs";
+  const message = /name="tiny\.yaml on ts" time="[1-9][\d.]+"><failure message="([^"]*)">/.exec(xml)?.[1];
+  assert.equal(
+    message?.replaceAll("&lt;", "<").replaceAll("&#39;", "'"),
+    qualifiedText(missed, outcome?.reasons[0]?.qualifiers),
   );
   const text = readFileSync(markdown, "utf8");
   assert.match(text, /^### ❌ FAIL: tiny\.yaml on ts: put\.steady\.outage .*; 0 of 1 passed, 1 failed/);
