@@ -30,8 +30,9 @@ test("every output of a suite shows the values of both builds", async (t) => {
   assert.match(stdout, /Compare its timeline with that of the previous build/);
   assert.match(readFileSync(markdown, "utf8"), /previous build: .* --target ts /);
   const read = (file: string): string => readFileSync(file, "utf8");
+  const [sentence] = /in 3 of 3 runs: [\w -]+ is [\d.]+ m?s \([\d.]+ .s on ts\)/.exec(stdout.replace(/\s+/g, " "));
   for (const text of [read(junit), read(join(place.reports, "history.jsonl"))])
-    assert.match(text, /in 3 of 3 runs: [\w-]+\.\w+\.\w+ is [\d.]+ m?s \([\d.]+ .s on ts\)/);
+    assert.ok(text.includes(sentence), text);
   for (const text of [stdout, read(markdown), read(join(place.reports, "index.html"))])
     assert.match(
       text.replace(/\s+/g, " "),
