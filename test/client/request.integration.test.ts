@@ -145,6 +145,9 @@ test("an unknown option of the client or of a watch is refused", async (context)
   await assert.rejects(etcd.put("k", "v", { tll: 5 }), /put: unknown field "tll"/);
   await assert.rejects(etcd.delete("k", { ifValue: "v" }), /delete: unknown field "ifValue"/);
   await assert.rejects(etcd.deletePrefix("k", { dryRun: true }), /deletePrefix: unknown field "dryRun"/);
+  await assert.rejects(etcd.put("k", "v", { revision: 7 }), /put: unknown field "revision"/);
+  await assert.rejects(etcd.delete("k", { revision: 7 }), /delete: unknown field "revision"/);
+  await assert.rejects(etcd.deletePrefix("k", { limit: 1 }), /deletePrefix: unknown field "limit"/);
   await assert.rejects(etcd.get("k", { rev: 1 }), /get: unknown field "rev"/);
   await assert.rejects(etcd.list("k", { max: 1 }), /list: unknown field "max"/);
 });

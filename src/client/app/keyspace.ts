@@ -31,19 +31,12 @@ export interface PutOptions extends RequestOptions {
   readonly ttl?: number | undefined;
 }
 
-/**
- * The options of all reads and writes, because a caller may pass one object to several. A write that ignored any other,
- * such as a misspelled `ttl` or an invented condition, would silently do something else.
- */
-const OPTIONS: ReadonlySet<string> = new Set<keyof (ListOptions & PutOptions)>([
-  "timeoutMs",
-  "signal",
-  "serializable",
-  "revision",
-  "limit",
-  "lease",
-  "ttl",
-]);
+/** The options that every call takes. A caller may pass one object to several, and `serializable` harms no write. */
+const COMMON = ["timeoutMs", "signal", "serializable"] as const;
+/** A delete that ignored a `revision` or a `limit` would remove more than its caller meant. */
+const DELETE_OPTIONS: ReadonlySet<string> = new Set(COMMON);
+const PUT_OPTIONS: ReadonlySet<string> = new Set([...COMMON, "lease", "ttl"]);
+const READ_OPTIONS: ReadonlySet<string> = new Set([...COMMON, "revision", "limit"]);
 
 /**
  * Keys and values are given as strings (UTF-8) or bytes. Values are returned as strings, or as bytes through `bytes`.
@@ -83,7 +76,7 @@ export class Keyspace<Value = string> {
 
   /** The entries whose keys start with `prefix`, in key order and at one revision. The timeout applies to each page. */
   async list(prefix: Bytes, options: ListOptions = {}): Promise<Entry<Value>[]> {
-    requireKnown(OPTIONS, options, "list");
+    requireKnown(READ_OPTIONS, options, "list");
     const scope = this.#scope;
     const { limit = 1, signal } = options;
     if (!Number.isSafeInteger(limit) || limit < 1) throw new TypeError("list: limit must be a positive integer");
@@ -96,7 +89,7 @@ export class Keyspace<Value = string> {
 
   /** Writes a key, and resolves with the revision of the write. */
   async put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<number> {
-    requireKnown(OPTIONS, options, "put");
+    requireKnown(PUT_OPTIONS, options, "put");
     const { kv, lease: leases } = this.#scope.root.client;
     const request = {
       key: this.#scope.key(key, "put"),
@@ -113,14 +106,14 @@ export class Keyspace<Value = string> {
 
   /** Deletes a key, and resolves with whether it existed. */
   async delete(key: Bytes, options: RequestOptions = {}): Promise<boolean> {
-    requireKnown(OPTIONS, options, "delete");
+    requireKnown(DELETE_OPTIONS, options, "delete");
     const deleting = this.#scope.root.client.kv.deleteRange({ key: this.#scope.key(key, "delete") }, options);
     return (await writing(deleting, options)).deleted > 0;
   }
 
   /** Deletes the keys that start with `prefix`, and resolves with their number. Refuses to empty the whole store. */
   async deletePrefix(prefix: Bytes, options: RequestOptions = {}): Promise<number> {
-    requireKnown(OPTIONS, options, "deletePrefix");
+    requireKnown(DELETE_OPTIONS, options, "deletePrefix");
     const scope = this.#scope;
     if (scope.namespace.length === 0) scope.key(prefix, "deletePrefix", "prefix");
     const deleting = scope.root.client.kv.deleteRange(scope.range(prefix, "deletePrefix"), options);
@@ -174,7 +167,7 @@ export class Keyspace<Value = string> {
   }
 
   async #read(key: Bytes, label: string, options: ReadOptions): Promise<KeyValue | undefined> {
-    requireKnown(OPTIONS, options, label);
+    requireKnown(READ_OPTIONS, options, label);
     const { serializable = false, revision = 0 } = options;
     const request = { key: this.#scope.key(key, label), serializable, revision };
     return (await reading(this.#scope.root.client.kv.range(request, options), options)).kvs[0];
