@@ -1,7 +1,8 @@
 /** The plan's side of checks: which apply by default, and whether a listed one applies. */
 import { isDeepStrictEqual } from "node:util";
 import { OPERATION_CLASSES, OPERATIONS, type Operation, type OperationClass } from "../model/operations.ts";
-import type { Plan } from "../model/plan.ts";
+import { IDLE, type Plan } from "../model/plan.ts";
+import { workloadKey } from "../model/workload-keys.ts";
 import type { ValidationError } from "./text.ts";
 import { settingsOf, type WorkloadSpec } from "./workloads.ts";
 
@@ -49,6 +50,27 @@ export function idleChecks(plan: Plan, kinds: Kinds): readonly string[] {
   return kinds.checks
     .filter((kind) => plan.checks.includes(kind.name) && !exercised.includes(kind.name) && kind.isIdle?.(plan))
     .map(({ name }) => name);
+}
+
+/** The checks that examine each workload of the plan, by the workload's name, whether or not the plan lists them. */
+export function workloadChecks(plan: Plan, kinds: Kinds): ReadonlyMap<string, readonly string[]> {
+  const used = kinds.workloads.filter((kind) => settingsOf(plan, kind) !== null);
+  const bare: Plan = {
+    ...plan,
+    ...Object.fromEntries(used.map(({ name }) => [workloadKey(name), null])),
+    phases: plan.phases.map((phase) => ({ ...phase, ...IDLE })),
+  };
+  const general = defaultChecks(bare, kinds);
+  return new Map(
+    used.map((kind) => {
+      const alone = { ...bare, [workloadKey(kind.name)]: settingsOf(plan, kind) };
+      const exercised = exercisedChecks(alone, kinds);
+      return [
+        kind.name,
+        defaultChecks(alone, kinds).filter((name) => exercised.includes(name) || !general.includes(name)),
+      ];
+    }),
+  );
 }
 
 function exercisedChecks(plan: Plan, { workloads }: Kinds): readonly string[] {

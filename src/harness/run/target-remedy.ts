@@ -52,7 +52,9 @@ function withoutText({ changes, lostWorkloads, lostFaults }: Fit): string {
     ...[...lostWorkloads.keys()].map((name) => `the workload ${name}`),
     ...changes.flatMap(({ kind, name, becomes }) => (kind === "setting" && becomes === undefined ? name : [])),
     ...[...lostFaults.keys()].map((name) => `the fault ${name}`),
-    ...(changes.some(({ kind }) => kind === "threshold") ? ["the thresholds that it cannot measure"] : []),
+    ...(changes.some(({ kind, becomes }) => kind === "threshold" && becomes === undefined)
+      ? ["the thresholds that it cannot measure"]
+      : []),
   ];
   return omitted.length === 0 ? "" : ` without ${new Intl.ListFormat("en-GB").format(omitted)}`;
 }

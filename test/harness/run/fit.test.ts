@@ -9,6 +9,7 @@ import { changesText } from "../../../src/harness/model/fit.ts";
 import { readTarget } from "../../../src/harness/plan/target.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { loadBasePlan } from "../../../src/harness/reproduce/hunt/base-plan.ts";
+import { withSubstitutes } from "../../../src/harness/run/fit/fit.ts";
 import { loadFitted } from "../../../src/harness/run/fit/load.ts";
 import { refuseImpossible } from "../../../src/harness/run/launch/possible.ts";
 import { loadPlanFile } from "../../../src/harness/run/plan-file.ts";
@@ -181,4 +182,37 @@ test("a hunt fits the parts of its plan that it keeps", async () => {
   assert.match(warnings[0].summary, /failover\/; left out the workloads leases, locks and api$/);
   assert.deepEqual((await loadBasePlan("quickstart", { target: "kine-postgres" })).warnings, []);
   await assert.rejects(loadBasePlan("locks", { target: "kine" }), /cannot be fitted/);
+});
+
+const OWN_PHASES = "[{ name: p, open: { ratePerSecond: 30 }, duration: 4s, mix: { put: 2, get-serializable: 1 } }]";
+
+test("a threshold moves with its operation, unless the substitute lacks its measure", async () => {
+  const thresholds = "[put.p.max < 5us, put.run.errors < 1%, get-serializable.p.outdated < 1%, request.p.p50 < 1s]";
+  const { loaded, changes } = await fitted(
+    written("moved.yaml", `{ name: a, phases: ${OWN_PHASES}, thresholds: ${thresholds} }`),
+    "kine",
+  );
+  assert.deepEqual(loaded.thresholds, ["update.p.max < 5us", "update.run.errors < 1%", "request.p.p50 < 1s"]);
+  assert.deepEqual(
+    changes.flatMap(({ kind, becomes = "nothing" }) => (kind === "threshold" ? becomes : [])),
+    ["update.p.max < 5us", "update.run.errors < 1%", "nothing"],
+  );
+  assert.equal(withSubstitutes("put@n1.put.errors < 1%", changes), "update@n1.put.errors < 1%");
+});
+
+test("a comparison and a hunt refuse to fit away what the user asked to have judged", async () => {
+  const own = (more: string) => written("asked.yaml", `{ name: a, phases: ${OWN_PHASES}, ${more} }`);
+  const compare = (sources: object) =>
+    prepareComparison({ plan: "steady", safetyPlan: "safety", ...sources }, {}, targetsOf("ts", "kine"));
+  const workloads =
+    "kubernetes: { apiServers: 1, pageKeys: 5, listEvery: 1s, compactEvery: 1h, keysPerLease: 9 }, " +
+    "leases: { count: 2, ttl: 9s, keepAliveEvery: 1s }";
+  await assert.rejects(compare({ plan: own(workloads) }), /would have left out the workload leases;/);
+  await assert.rejects(loadBasePlan(own(workloads), { target: "kine" }), /would have left out the workload leases;/);
+  await assert.rejects(compare({ plan: own("checks: [linearizable, hashes]") }), /left out the check hashes;/);
+  await assert.rejects(compare({ set: ["checks.+=hashes"] }), /left out the check hashes;/);
+  const safetyPlan = own("thresholds: [get-serializable.p.outdated < 1%]");
+  await assert.rejects(compare({ safetyPlan }), /left out the threshold get-serializable\.p\.outdated < 1%;/);
+  // The user has not asked for the default checks, of which the store lacks two.
+  await compare({ plan: own("") });
 });

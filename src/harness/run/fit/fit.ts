@@ -3,6 +3,7 @@
  * command line can repeat it, and the fitted plan is validated like any other.
  */
 
+import { isDeepStrictEqual } from "node:util";
 import { knownBeside, knownMetrics } from "../../metrics/known.ts";
 import { measureOf } from "../../metrics/measures.ts";
 import { parseThreshold, readThresholds } from "../../metrics/thresholds.ts";
@@ -86,6 +87,14 @@ export function isMeasurable(metric: string, { target }: Plan): boolean {
 export function isDecidable(text: string, plan: Plan): boolean {
   const threshold = parseThreshold(text, knownMetrics(plan));
   return typeof threshold !== "string" && isMeasurable(threshold.figure, plan);
+}
+
+/** A threshold, a limit or a metric's name, moved to the operation that `changes` have put in place of its own. */
+export function withSubstitutes(text: string, changes: readonly PlanChange[]): string {
+  return text.replace(
+    /(?<=^\s*)[^\s.@]+(?=[.@])/,
+    (subject) => changes.find(({ kind, name }) => kind === "operation" && name === subject)?.becomes ?? subject,
+  );
 }
 
 /** Whether the threshold is valid only because an external cluster may have a member of the name that it uses. */
@@ -381,8 +390,13 @@ class Fitter {
 
   #fitThresholds(): void {
     const { thresholds = [] } = this.#plan;
-    const kept = thresholds.filter((text) => this.#plans.every((plan) => isDecidable(text, plan)));
-    for (const name of thresholds.filter((text) => !kept.includes(text))) this.#report({ kind: "threshold", name });
-    if (kept.length < thresholds.length) this.#set("thresholds", kept);
+    const plans = this.#plans;
+    const kept = thresholds.flatMap((name) => {
+      const becomes = withSubstitutes(name, this.#changes);
+      const isKept = plans.every((plan) => isDecidable(becomes, plan));
+      if (!isKept || becomes !== name) this.#report({ kind: "threshold", name, ...(isKept && { becomes }) });
+      return isKept ? becomes : [];
+    });
+    if (!isDeepStrictEqual(kept, thresholds)) this.#set("thresholds", [...new Set(kept)]);
   }
 }

@@ -1,6 +1,6 @@
 /** Loads a plan for targets that may refuse it as it is written. */
 import { EXIT } from "../../model/exit.ts";
-import type { PlanChange } from "../../model/fit.ts";
+import { changesText, type PlanChange } from "../../model/fit.ts";
 import { isFileTarget, roleOf, type Target } from "../../model/plan.ts";
 import { traitsOf } from "../../model/store-traits.ts";
 import { withUpgradeTargets } from "../../plan/faults.ts";
@@ -14,6 +14,7 @@ import { whyImpossible } from "../launch/possible.ts";
 import { findPlan, type LoadedPlan, loadPlanFile, type PlanFileOptions } from "../plan-file.ts";
 import { type Fit, fitPlan } from "./fit.ts";
 import { changesFor, type Purpose, whyOtherSize, whyPointless } from "./purpose.ts";
+import { lostRequests } from "./requests.ts";
 
 /** A plan is fitted only if this target, which has all of etcd, runs it. So a mistake in a plan stays an error. */
 export const REFERENCE = "ts";
@@ -54,7 +55,7 @@ export async function loadFitted<Loaded>(
   // A store refuses an unknown flag only when it is launched. Those of a shipped plan are known to be etcd's. A command
   // without etcd's flags may still be a script that passes them on to etcd, so that alone changes no plan.
   const isOtherStore = (target: Target): boolean => isForeign(target) && declaresOtherStore(target);
-  const mayHaveForeignFlags = shippedFile(argument) === findPlan(argument) && targets.some(isOtherStore);
+  const mayHaveForeignFlags = isShippedPlan(argument) && targets.some(isOtherStore);
   if (!(asWritten instanceof Error || mayHaveForeignFlags)) return unchanged(asWritten);
   const found = await orRefusal(findFit(argument, options, targets));
   if (found === null || found instanceof Error) {
@@ -71,14 +72,27 @@ export async function loadFitted<Loaded>(
   return { ...common, loaded, whyPointless: null };
 }
 
-/** Like `loadFitted`, for a command that has only this plan, and so refuses a pointless one with a `RunError`. */
+/** Whether the argument names a plan that comes with faultline, and not a file of the user's. */
+function isShippedPlan(argument: string): boolean {
+  return shippedFile(argument) === findPlan(argument);
+}
+
+/**
+ * Like `loadFitted`, for a command that has only this plan. It rejects with `RunError` if the fitted plan is pointless,
+ * or lacks something that the user asked to have judged.
+ */
 export async function requireFitted<Loaded>(
   request: FitRequest,
   load: (set: readonly string[]) => Promise<Loaded>,
-): Promise<{ readonly loaded: Loaded; readonly changes: readonly PlanChange[] }> {
+): Promise<FittedPlan<Loaded> & { readonly whyPointless: null }> {
+  const { argument, options } = request;
+  const refusal = (reason: string) => new RunError(`${argument} cannot be fitted to the target: ${reason}`, "usage");
   const fitted = await loadFitted(request, load);
-  if (fitted.whyPointless === null) return fitted;
-  throw new RunError(`${request.argument} cannot be fitted to the target: ${fitted.whyPointless}`, "usage");
+  if (fitted.whyPointless !== null) throw refusal(fitted.whyPointless);
+  const authorship = { isOwnPlan: !isShippedPlan(argument), set: options.set ?? [] };
+  const lost = fitted.original === null ? [] : lostRequests(fitted.changes, fitted.original, authorship);
+  if (lost.length === 0) return fitted;
+  throw refusal(`that would have ${changesText(lost)}; remove what the store lacks from the plan`);
 }
 
 /** Null if the targets are not the problem, or if no change can help. Rejects if the plan itself is invalid. */
