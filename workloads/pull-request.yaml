@@ -52,7 +52,7 @@ plans:
       flags.corrupt-check-time: 2s
       flags.feature-gates: InitialCorruptCheck=true
 compare:
-  # It is optional, so that a smaller --budget still has time for all other entries.
+  # It is optional, so that a smaller --budget still has time for all other entries. Otherwise it always runs.
   - { plan: costs, budget: 10m, skipWithoutAgainst: true, optional: true }
 
 # Each applies to the plans that can measure it. They are wide, so that only a broken store misses them.

@@ -116,8 +116,7 @@ compare:
       - delete.steady.p98 3x
   # As an optional entry, it takes its time from the search, and starts only after the required entries.
   - { plan: costs, budget: 10m, skipWithoutAgainst: true, optional: true }
-# The optional entries fit even if `compare steady` takes all of its time. A slow runner may then lose the hunt or the
-# costs.
+# The optional entries fit even if `compare steady` takes all of its time. A slow runner may then lose the hunt.
 hunts:
   - { budget: 165s, optional: true }
 # Shares the rest of the budget with `bugs`: about 7 minutes, and what the comparison does not need.

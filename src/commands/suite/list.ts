@@ -23,7 +23,7 @@ export function suiteListing(suite: Suite, warnings: readonly string[]): Printou
       name: entry.name,
       part: entry.part,
       targets: group.map(({ target }) => target),
-      optional: !isRequired(entry),
+      optional: !isRequired(entry) && entry.mayOverrun !== true,
       ...(comparesPrevious(entry) && { comparePrevious: true }),
       expectedMs: entry.whyUnfit === undefined ? expectedMs(entry, []) : 0,
       ...(entry.changes && { changes: entry.changes }),

@@ -274,7 +274,10 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
   },
   "measured-again": {
     condition: `A run of a suite missed a threshold, so the suite repeated the plan, for ${WAIVER_LIMITS.measurements} runs in all. Most of these runs did not miss the threshold. For a plan under the suite's key \`search\`, the repeats use the same seed.`,
-    limits: [`The suite fails if a majority of the ${WAIVER_LIMITS.measurements} runs miss the threshold.`],
+    limits: [
+      `The suite fails if a majority of the ${WAIVER_LIMITS.measurements} runs miss the threshold.`,
+      `The suite fails at once if an outage, a recovery or a lag is at least ${WAIVER_LIMITS.remeasuredFactor} times its limit, unless it would have met the limit without a measured stall of the host. These are the measures \`outage\`, \`call-outage\`, \`downtime\`, \`recovery\`, \`catch-up\`, \`failover\`, \`view-lag\`, \`staleness\` and \`age\`.`,
+    ],
   },
   "replaced-runs": {
     condition:
@@ -325,6 +328,7 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
     limits: [
       "If the entry does run, its result counts like that of any other entry.",
       "Each target needs at least one entry that is not optional.",
+      "With `--against`, a comparison that has `skipWithoutAgainst` is skipped only under a smaller `--budget`.",
     ],
   },
   "bug-plan": {
@@ -406,7 +410,7 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
     condition:
       "A metric became worse, or faultline could not decide whether it did, but the verdict does not depend on that metric. The waiver applies in these cases:",
     cases: [
-      "A suite tracks the metric, but does not set `regressions: fail`.",
+      "A suite tracks the metric, and its key `regressions` is `warn`.",
       "`compare` could not decide whether a metric is within one of its [default limits](../guide/benchmarks.md#choosing-limits), other than the limit on CPU.",
       "`run --vary` has too few samples of a metric that it only displays.",
     ],
@@ -426,7 +430,7 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
   },
   "changed-conditions": {
     condition:
-      "A suite with `regressions: fail` found a regression, but the store may not be the cause, for one of these reasons:",
+      "A suite whose key `regressions` is `fail` found a regression, but the store may not be the cause, for one of these reasons:",
     cases: [
       "faultline measured that the host became slower when the metric became worse.",
       "An earlier suite run found the regression, and since then the plan, the host or the way in which the metric is measured has changed.",

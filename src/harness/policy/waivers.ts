@@ -65,6 +65,8 @@ export const WAIVER_LIMITS = {
   partialShare: 0.5,
   /** The runs of a suite's plan that has missed a threshold. The majority decides. */
   measurements: 3,
+  /** An outage, a recovery or a lag that reaches this multiple of its limit fails without a repeat. */
+  remeasuredFactor: 2,
   /** The inconclusive runs that a series may contain: a share of all its runs, or a number. */
   inconclusiveRuns: {
     "unlucky-seeds": { oneIn: 3 },

@@ -64,6 +64,8 @@ export interface Attempt {
   readonly missed: readonly string[];
   /** Those of `missed` that a slow host cannot explain. Absent if there are none. */
   readonly missedBeyondTiming?: readonly string[];
+  /** Those of `missed` that no repeat can make up for (wide-misses.ts). Absent if there are none. */
+  readonly missedWidely?: readonly string[];
   readonly figures: readonly SuiteMetric[];
   /** What is compared between the builds, if its entry has `comparePrevious` and the run has a result. */
   readonly serviceLevels?: readonly ServiceLevel[];
@@ -81,6 +83,13 @@ export interface Attempt {
 
 export function hasNoVerdict({ exitCode }: Attempt): boolean {
   return exitCode >= EXIT.usage;
+}
+
+/**
+ * Whether the run fails this threshold whatever other runs measure. A shared node may have taken it out of `missed`.
+ */
+export function hasMissedWidely({ missed, missedWidely = [] }: Attempt, threshold: string): boolean {
+  return missed.includes(threshold) && missedWidely.includes(threshold);
 }
 
 /** The evidence that another run cannot change: everything except missed thresholds, which are measured again. */

@@ -40,6 +40,8 @@ export interface CommonSpec {
   readonly metrics: readonly string[];
   /** Whether it runs only in the time that the other entries leave. If it runs, its result counts like any other. */
   readonly isOptional?: true;
+  /** Whether it runs after the required entries even if the budget is spent, because `--against` has asked for it. */
+  readonly mayOverrun?: true;
   /** Whether the suite's `core` names it. */
   readonly isCore?: true;
 }

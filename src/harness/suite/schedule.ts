@@ -6,7 +6,7 @@ import { sum } from "../../base/sum.ts";
 import { EXIT } from "../model/exit.ts";
 import { statusOf } from "../model/outcome.ts";
 import { WAIVER_LIMITS } from "../policy/waivers.ts";
-import { type Attempt, hasNoVerdict, lastingEvidence } from "./attempt.ts";
+import { type Attempt, hasMissedWidely, hasNoVerdict, lastingEvidence } from "./attempt.ts";
 import {
   comparesPrevious,
   type Entry,
@@ -82,7 +82,9 @@ export function nextRun(suite: Suite, attempts: readonly Attempt[], leftMs: numb
     // An optional entry that starts without time for the previous build would make the suite inconclusive.
     return (entry.isOptional ? plannedMs : cautiousMs)(entry, alike);
   };
-  const possible = all.filter((job) => job.part !== "after" && neededMs(job) <= leftMs - lastMs);
+  const possible = all.filter(
+    (job) => job.part !== "after" && (job.entry.mayOverrun === true || neededMs(job) <= leftMs - lastMs),
+  );
   const required = possible.filter(({ entry }) => isRequired(entry));
   const next =
     firstOpen(required) ??
@@ -93,6 +95,11 @@ export function nextRun(suite: Suite, attempts: readonly Attempt[], leftMs: numb
     firstOpen(possible);
   if (next !== undefined) return needsPrevious(next) ? onPrevious(next, suite) : next;
   return nextSearch(all, possible) ?? (lastMs <= leftMs ? last : undefined) ?? null;
+}
+
+/** The jobs that have yet to run, and do so even if the budget is spent. */
+export function overrunningJobs(suite: Suite, attempts: readonly Attempt[]): readonly Job[] {
+  return jobsOf(suite, attempts).filter((job) => job.entry.mayOverrun === true && needsRun(job));
 }
 
 /** Alternates between bug plans and the other searches. If no other search can run, each bug plan runs only once. */
@@ -136,10 +143,11 @@ export function positionText(suite: Suite, job: Job, attempts: readonly Attempt[
 /** The estimated duration of the remaining runs, when `leftMs` of the budget is left. A search uses all of it. */
 export function expectedRestMs(suite: Suite, attempts: readonly Attempt[], leftMs: number): number {
   const jobs = jobsOf(suite, attempts);
-  if (jobs.some(({ entry }) => entry.kind === "search")) return leftMs;
+  const allowedMs = Math.max(leftMs, sum(overrunningJobs(suite, attempts).map(({ entry }) => expectedMs(entry, []))));
+  if (jobs.some(({ entry }) => entry.kind === "search")) return allowedMs;
   const open = jobs.filter((job) => needsRun(job) || job.ended.length === 0);
   const needsMs = sum(open.map(({ entry, ended }) => (ended.length === 0 ? plannedMs : chargedMs)(entry, attempts)));
-  return Math.min(leftMs, needsMs) + sum(open.map(({ entry }) => entry.stretchMs ?? 0));
+  return Math.min(allowedMs, needsMs) + sum(open.map(({ entry }) => entry.stretchMs ?? 0));
 }
 
 /**
@@ -160,9 +168,14 @@ function stretchMsOf({ part, plan, target, isPrevious }: Attempt, { entries }: S
   return entry?.stretchMs ?? 0;
 }
 
-/** The most that `unchargedMs` can reach: each entry is measured again and retried, on both builds. */
-export function unchargedMaxMs({ entries }: Suite): number {
-  return 2 * MEASUREMENTS_MAX * (1 + WAIVER_LIMITS.retries) * sum(entries.map(({ stretchMs = 0 }) => stretchMs));
+/**
+ * The most that a suite run can take beyond its budget: each stretched entry is measured again on both builds, each
+ * comparison that may overrun uses all of its own budget, and every run is retried.
+ */
+export function overrunMaxMs({ entries }: Suite): number {
+  const stretchedMs = 2 * MEASUREMENTS_MAX * sum(entries.map(({ stretchMs = 0 }) => stretchMs));
+  const comparedMs = sum(entries.flatMap((entry) => (entry.mayOverrun ? (ownBudgetMs(entry) ?? []) : [])));
+  return (1 + WAIVER_LIMITS.retries) * (stretchedMs + comparedMs);
 }
 
 /** The part of `expectedMs` that counts against the budget. */
@@ -208,7 +221,9 @@ function needsRun(job: Job): boolean {
  */
 export function needsMeasuringAgain(ended: readonly Attempt[]): boolean {
   const isFinal = (one: Attempt): boolean =>
-    hasNoVerdict(one) || lastingEvidence(one).some(({ kind }) => statusOf(kind) === "FAIL");
+    hasNoVerdict(one) ||
+    one.missed.some((text) => hasMissedWidely(one, text)) ||
+    lastingEvidence(one).some(({ kind }) => statusOf(kind) === "FAIL");
   return ended.length < MEASUREMENTS_MAX && ended.some(({ missed }) => missed.length > 0) && !ended.some(isFinal);
 }
 

@@ -38,7 +38,7 @@ import { type OpenSuiteRun, openSuiteRun, type SuiteRunOptions } from "./run/ope
 import { hasStalled, pendingRetry } from "./run/retries.ts";
 import { argumentsOf, seedOf } from "./run/run-arguments.ts";
 import { attemptText } from "./run/text.ts";
-import { expectedRestMs, type Job, nextRun, positionText, unchargedMs } from "./schedule.ts";
+import { expectedRestMs, type Job, nextRun, overrunningJobs, positionText, unchargedMs } from "./schedule.ts";
 import { shareOf } from "./start/shard.ts";
 import type { Suite } from "./suite.ts";
 
@@ -161,7 +161,8 @@ export class SuiteRunner {
     const beforeProbeMs = this.#leftMs;
     if (this.#probes.length === 0) await this.#probe();
     // A negative reserve lets the series go on beyond its budget, by the time that does not count against it.
-    const reserveMs = (): number => -unchargedMs(this.#share, this.#attempts);
+    const reserveMs = (): number =>
+      overrunningJobs(this.#share, this.#attempts).length > 0 ? -Infinity : -unchargedMs(this.#share, this.#attempts);
     for (const step of series.steps(Infinity, reserveMs)) {
       const job = nextRun(this.#share, this.#attempts, step === 0 ? beforeProbeMs : this.#leftMs);
       if (job === null) break;
@@ -218,12 +219,14 @@ export class SuiteRunner {
     }
     const current = this.result();
     const missed = attempt.isNoisy === true ? [] : missedAgainstBaseline(attempt, current, this.#gate, this.#history);
+    const widely = [...(attempt.missedWidely ?? []), ...missed.flatMap(({ text, isWide }) => (isWide ? text : []))];
     const builds = { against: this.#share.against, attempts: [...this.#attempts, attempt] };
     const evidence = entryKind(entry).withCatalogued?.(attempt, entry, builds) ?? attempt.evidence;
     return {
       ...attempt,
       evidence: withKnown({ ...attempt, evidence }, this.#share.known, registry),
-      missed: [...attempt.missed, ...missed],
+      missed: [...attempt.missed, ...missed.map(({ text }) => text)],
+      ...(widely.length > 0 && { missedWidely: widely }),
     };
   }
 

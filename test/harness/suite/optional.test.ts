@@ -54,10 +54,10 @@ async function release(t: TestContext, minutes: number, circumstances: Circumsta
   return { outcome, plans, skipped, tookMs, warnings: budgetWarnings(suite) };
 }
 
-slowTest("a slow runner that must measure the longest plan again skips only the costs and the hunt", async (t) => {
+slowTest("a slow runner that must measure the longest plan again skips only the hunt", async (t) => {
   const { outcome, plans, skipped, warnings } = await release(t, 60, { unlucky: "failover" });
   assert.equal(plans.filter((plan) => plan === "failover").length, 4);
-  assert.deepEqual([outcome.status, skipped, warnings], ["PASS", ["compare costs", "hunt"], []]);
+  assert.deepEqual([outcome.status, skipped, warnings], ["PASS", ["hunt"], []]);
 });
 
 slowTest("on a usual runner, the hour has time for every entry and most bug plans", async (t) => {
@@ -107,7 +107,7 @@ test("waiver optional-entry stops at a required entry, and at any result of an o
 });
 
 test("without a core, a smaller budget leaves every entry required, and the start warns of it", () => {
-  const entries = RELEASE.entries.map(({ isCore: _, ...entry }) => entry);
+  const entries = RELEASE.entries.map(({ isCore: _, mayOverrun: _mayOverrun, ...entry }) => entry);
   const suite = withBudget({ ...RELEASE, entries }, 28 * MINUTE_MS);
   assert.deepEqual(suite.entries, entries);
   assert.match(budgetWarnings(suite).join("\n"), /^the suite (cannot|is unlikely to) pass, .* compare steady on ts.*$/);

@@ -75,7 +75,9 @@ export async function parseSuite(
   const missing: ValidationError[] = [];
   const listed: ListedEntry[] = [];
   for (const { kind, path, entry, targets } of entriesOf(data, overrides.targets)) {
-    const spec = specOf(kind, entry, against);
+    // `--against` asks for the comparisons that run only with it. Nothing else in a gate detects a slower build.
+    const mayOverrun = overrides.against !== null && entry.skipWithoutAgainst === true && entry.optional === true;
+    const spec = { ...specOf(kind, entry, against), ...(mayOverrun && { mayOverrun }) };
     const chosen = entry.skipWithoutAgainst ? ofPinnedStore(targets, against, targetKinds) : targets;
     // An entry without targets is loaded for etcd-ts, which runs any plan, so that a typo in it is still reported.
     const request =
@@ -92,6 +94,8 @@ export async function parseSuite(
   // Further validation would only repeat that a plan is missing.
   if (missing.length > 0) throw written.toError(missing);
   const entries = withSuiteMetrics(listed, data.metrics ?? []);
+  // Each run of a search has other faults, so its metrics are not compared with the history.
+  const tracksMetrics = entries.some(({ part, metrics }) => part !== "search" && metrics.length > 0);
   const suite: ListedSuite = {
     name: data.name,
     description: data.description,
@@ -102,7 +106,7 @@ export async function parseSuite(
     leftOut: [],
     leftOutBugPlans: bugPlans.leftOut,
     known: knownFailuresOf(data.known, written),
-    failsOnRegression: data.regressions === "fail",
+    failsOnRegression: data.regressions === undefined ? tracksMetrics : data.regressions === "fail",
     accepted: data.accepted.map(({ since, plan, target, metric }) => ({ since, plan, target, metric })),
     label: null,
     pluginArguments: [],

@@ -59,7 +59,7 @@ export interface SuiteSettings extends Readonly<Record<ListPart, readonly EntryS
   readonly known: readonly (Omit<KnownFailure, "rules"> & { readonly rule: readonly string[] })[];
   readonly core: readonly string[];
   readonly bugs: readonly string[];
-  readonly regressions: "warn" | "fail";
+  readonly regressions?: "warn" | "fail" | undefined;
   readonly accepted: readonly Acceptance[];
   readonly keep: Retention;
 }
@@ -126,7 +126,9 @@ const entry = z.strictObject({
     )
     .optional(),
   thresholds: thresholds.describe("Thresholds for this plan, in addition to the suite's thresholds."),
-  metrics: metrics.describe("Metrics of this plan to track across suite runs, in addition to the suite's `metrics`."),
+  metrics: metrics.describe(
+    "Metrics of this plan to track across suite runs, in addition to the suite's `metrics`. Under `search`, they are only recorded.",
+  ),
 });
 const planned = entry.extend({
   comparePrevious: z
@@ -438,9 +440,9 @@ const suiteSchema = z.strictObject({
   regressions: z
     .enum(["warn", "fail"])
     .describe(
-      "With `fail`, a confirmed regression fails every suite run until you fix or accept it, even if a later comparison is inconclusive. With `warn`, a regression of a tracked metric is only a warning.",
+      "With `fail`, a confirmed regression fails every suite run until you fix or accept it, even if a later comparison is inconclusive. With `warn`, a regression of a tracked metric is only a warning. Default: `fail` if the suite lists `metrics`, otherwise `warn`.",
     )
-    .default("warn"),
+    .optional(),
   accepted: z
     .array(accepted)
     .max(ACCEPTED_MAX)

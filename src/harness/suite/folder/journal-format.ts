@@ -85,6 +85,7 @@ const attempt = z.object({
   causes: z.record(text, z.union([cause, z.array(cause)])).optional(),
   missed: texts,
   missedBeyondTiming: texts.optional(),
+  missedWidely: texts.optional(),
   figures: z.array(SUITE_METRIC),
   serviceLevels: z.array(serviceLevel).optional(),
   comparison: ENTRY_COMPARISON.optional(),

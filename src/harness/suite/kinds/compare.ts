@@ -1,12 +1,12 @@
 /** The entries that run `faultline compare`: the performance of each target beside that of the previous build. */
 import { comparedPlan } from "../../bench/compare/compared-plan.ts";
-import type { Comparison } from "../../bench/compare/comparison.ts";
+import type { Comparison, Limit } from "../../bench/compare/comparison.ts";
 import { limitWarnings } from "../../bench/compare/limit-warnings.ts";
 import { readLimits, withDefaultLimits } from "../../bench/compare/limits.ts";
-import { comparedPhase, NO_COMPARED_PHASE } from "../../bench/compare/load.ts";
+import { comparedPhase, fixedRate, MEASURED_MAX_MS, measuredMs, NO_COMPARED_PHASE } from "../../bench/compare/load.ts";
 import { withRaisedLoad } from "../../bench/compare/raised-load.ts";
 import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE, COST_BUDGET_MIN_MS } from "../../bench/compare/schedule.ts";
-import type { Plan } from "../../model/plan.ts";
+import type { Phase, Plan } from "../../model/plan.ts";
 import { withProxies } from "../../model/proxies.ts";
 import type { ValidationError } from "../../plan/text.ts";
 import { isSurelyWorse } from "../../report/text/paired-headline.ts";
@@ -146,5 +146,21 @@ function warnings(entry: Entry<ComparisonSpec>): readonly string[] {
   const explicit = readLimits(entry.limits, written.plan, written.phase).limits;
   const { plan, phase } = withRaisedLoad(written, explicit);
   const limits = withDefaultLimits(plan, phase, explicit);
-  return limitWarnings({ plan, phase, limits, budgetMs: expectedMs(entry) });
+  return [
+    ...durationWarning(plan, phase, limits),
+    ...limitWarnings({ plan, phase, limits, budgetMs: expectedMs(entry) }),
+  ];
+}
+
+/** A comparison measures many short runs, so it sets their duration by the samples that its limits need. */
+function durationWarning(plan: Plan, phase: Phase, limits: readonly Limit[]): readonly string[] {
+  const required = limits.filter((limit) => limit.required).map(({ figure }) => figure);
+  const usedMs = measuredMs(plan, phase, fixedRate(phase, []), required);
+  if (usedMs === phase.durationMs) return [];
+  const seconds = (ms: number): string => `${Math.round(ms / 100) / 10} s`;
+  const mayGrow = measuredMs(plan, phase, 1, required) > usedMs;
+  const longest = mayGrow ? ` (up to ${seconds(MEASURED_MAX_MS)} if the builds cannot serve its rate)` : "";
+  return [
+    `each run measures the phase "${phase.name}" for ${seconds(usedMs)}${longest}, and not for the plan's ${seconds(phase.durationMs)}`,
+  ];
 }

@@ -11,6 +11,7 @@ import { withFailoverRequired } from "../fit/failover.ts";
 import { serviceLevelsOf } from "../previous/service-levels.ts";
 import { earlyEndsOf } from "../result/early-ends.ts";
 import { trackedValues } from "../result/tracked.ts";
+import { wideMisses } from "../result/wide-misses.ts";
 import type { ChildReport, RunReport } from "../run/child.ts";
 import { doubtsBesideCrashes } from "./crash-doubts.ts";
 import type { EndedRun } from "./kind.ts";
@@ -46,6 +47,7 @@ function factsOf({ samples, verdict, figures }: RunReport, { entry, folder }: En
   const { target, build = null, buildName = target } = samples.environment;
   const violated = verdict.checks.filter((one) => one.verdict === "invalid");
   const beyondTiming = (verdict.thresholds ?? []).flatMap((one) => (one.beyondTiming ? [one.text] : []));
+  const widely = wideMisses(verdict.thresholds ?? [], samples, entry.plan);
   const { status, reasons } = verdict.outcome;
   const isCutShort =
     status === "FAIL" && reasons.some(({ cause }) => cause === "ended-early" || cause === "fault-unverified");
@@ -62,6 +64,7 @@ function factsOf({ samples, verdict, figures }: RunReport, { entry, folder }: En
     ...(isCutShort && { earlyEnds: earlyEndsOf(readEvents(join(folder, verdict.run)), entry.plan) }),
     missed: (verdict.thresholds ?? []).flatMap((one) => (one.verdict === "missed" ? [one.text] : [])),
     ...(beyondTiming.length === 0 ? {} : { missedBeyondTiming: beyondTiming }),
+    ...(widely.length === 0 ? {} : { missedWidely: widely }),
     figures: trackedValues(entry, { figures, samples }),
     ...(comparesPrevious(entry) && { serviceLevels: serviceLevelsOf(samples, entry.plan) }),
   };

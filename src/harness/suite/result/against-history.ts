@@ -42,6 +42,7 @@ import {
 } from "../../report/text/regression.ts";
 import type { Attempt } from "../attempt.ts";
 import { leftOutLimitWarning, openLimitEvidence } from "./open-limit-evidence.ts";
+import { isWideMiss } from "./wide-misses.ts";
 
 /** The advice covers both causes, because the history does not record whether a run could read /metrics. */
 const SCRAPED_ADVICE =
@@ -95,7 +96,7 @@ export function missedAgainstBaseline(
   current: SeriesRun,
   gate: HistoryGate,
   history: readonly SuiteRun[],
-): readonly string[] {
+): readonly { readonly text: string; readonly isWide: boolean }[] {
   const thresholds = gate.thresholds.filter((one) => one.plan === plan);
   if (thresholds.length === 0) return [];
   const unmeasured = thresholds.map(({ metric }) => metric);
@@ -109,9 +110,11 @@ export function missedAgainstBaseline(
   return thresholds.flatMap((threshold) => {
     const measured = figures.find(({ name }) => name === threshold.metric);
     const baseline = standings.find(({ series }) => series.metric === threshold.metric)?.baseline ?? [];
-    const isMissed =
-      measured !== undefined && evaluateAgainstBaseline(threshold, measured, baseline)?.status === "FAIL";
-    return isMissed ? [threshold.text] : [];
+    const result = measured === undefined ? null : evaluateAgainstBaseline(threshold, measured, baseline);
+    if (measured === undefined || result?.status !== "FAIL") return [];
+    const { text, metric: figure, comparison } = threshold;
+    const hasStalled = measured.qualifiers?.some(({ kind }) => kind === "host-stall") === true;
+    return [{ text, isWide: !hasStalled && isWideMiss({ figure, comparison, limit: result.limit }, measured.value) }];
   });
 }
 

@@ -11,10 +11,10 @@ import { ABOUT_RUN, about, type Evidence, headlineOf, sourceName } from "../../m
 import { qualifiersField } from "../../model/qualifiers.ts";
 import type { Shard, SuiteEntry, SupersededRun } from "../../model/suite-run.ts";
 import { evidenceKey, mergeEvidence } from "../../policy/series.ts";
-import { covers, waive } from "../../policy/waivers.ts";
+import { covers, WAIVER_LIMITS, waive } from "../../policy/waivers.ts";
 import { isSourceTarget } from "../../targets/source/spec.ts";
 import { commandAtCommit } from "../../targets/source/tested.ts";
-import { type Attempt, lastingEvidence } from "../attempt.ts";
+import { type Attempt, hasMissedWidely, lastingEvidence } from "../attempt.ts";
 import { comparesPrevious, isBugPlan, isRequired, skipsIfUnsupported } from "../entry.ts";
 import { isTimed } from "../kinds/catalogue.ts";
 import { bisectArguments } from "../kinds/compare.ts";
@@ -162,7 +162,10 @@ function measuredEntry(
   return job.part === "search" && isTolerable(evidence) ? { ...line, isTolerable: true } : line;
 }
 
-/** A threshold fails if most measurements miss it. Baseline thresholds are decided later, against the history. */
+/**
+ * A threshold fails if most measurements miss it, or one misses it widely. Baseline thresholds are decided later,
+ * against the history.
+ */
 function thresholdEvidence(ended: readonly Attempt[]): readonly Evidence[] {
   return [...new Set(ended.flatMap(({ missed }) => missed))].flatMap((text): readonly Evidence[] => {
     const misses = ended.filter(({ missed }) => missed.includes(text));
@@ -174,6 +177,10 @@ function thresholdEvidence(ended: readonly Attempt[]): readonly Evidence[] {
     };
     const summary = `${text}: missed in ${misses.length} of ${ended.length} runs`;
     if (misses.length >= MAJORITY) return results.length > 0 ? [{ ...topic, kind: "threshold", summary }] : [];
+    if (misses.some((one) => hasMissedWidely(one, text))) {
+      const widely = `${text}: missed by a factor of ${WAIVER_LIMITS.remeasuredFactor} or more, which no repeat makes up for`;
+      return results.length > 0 ? [{ ...topic, kind: "threshold", summary: widely }] : [];
+    }
     if (ended.length >= MEASUREMENTS_MAX) return [waive("measured-again", { ...topic, kind: "threshold", summary })];
     return [{ ...topic, kind: "inconclusive", cause: "too-few-runs", summary: `${summary}, and not measured again` }];
   });

@@ -17,7 +17,10 @@ export function digestOf(suite: Suite): string {
 
 /** `digestOf`, and each other digest that an earlier release may have stored for the same suite. */
 export function possibleDigests(suite: Suite): readonly string[] {
-  return [OLD_PLAN.name, OLD_PLAN.standard].flatMap((name) => hashedForms(hashedText(suite, name))).map(hashOf);
+  // Up to 0.9.0, `regressions` defaulted to `warn` in every suite. It changes no run, only the verdict at the end.
+  const variants = suite.failsOnRegression ? [suite, { ...suite, failsOnRegression: false }] : [suite];
+  const texts = variants.flatMap((one) => [OLD_PLAN.name, OLD_PLAN.standard].map((name) => hashedText(one, name)));
+  return texts.flatMap((text) => hashedForms(text)).map(hashOf);
 }
 
 function hashOf(text: string): string {

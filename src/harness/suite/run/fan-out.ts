@@ -22,7 +22,7 @@ import { forbidsDownload } from "../reference.ts";
 import { mergedEntries } from "../result/merge.ts";
 import { asNoisy } from "../result/noise.ts";
 import type { DecidedSuiteRun } from "../result/outcome.ts";
-import { unchargedMaxMs } from "../schedule.ts";
+import { overrunMaxMs } from "../schedule.ts";
 import { shareOf } from "../start/shard.ts";
 import type { Suite } from "../suite.ts";
 import { concludeSuiteRun, SuiteRunner } from "../suite-run.ts";
@@ -98,7 +98,7 @@ export async function runSuiteInPods(options: PodSuiteOptions, runtime: FanOutRu
   try {
     const work = (remote: RemoteShard, elapsedMs: () => number): Promise<void> =>
       (parts[remote.shard.index - 1] as SuiteShard).run(remote, elapsedMs);
-    const budgetMs = suite.budgetMs + unchargedMaxMs(share);
+    const budgetMs = suite.budgetMs + overrunMaxMs(share);
     results = await fanOut({ shards, isExclusive, budgetMs, inputs, work }, runtime, options);
   } finally {
     options.progress.end();

@@ -2,14 +2,14 @@
 
 import { type BuildIdentity, hashedBuildText, hashScopeOf, isSameBuild } from "../../model/build.ts";
 import { EnvironmentError } from "../../model/exit.ts";
-import { isFileTarget } from "../../model/plan.ts";
-import { readLaunchedTarget } from "../../plan/target.ts";
+import { isExternal, isFileTarget } from "../../model/plan.ts";
+import { readLaunchedTarget, readTarget } from "../../plan/target.ts";
 import type { Registry } from "../../registry.ts";
 import { findRoles } from "../../targets/file/programs.ts";
 import { findProgram } from "../../targets/resolve.ts";
 import type { ResolveContext } from "../../targets/target.ts";
 import type { Attempt } from "../attempt.ts";
-import { comparesPrevious } from "../entry.ts";
+import { usesPrevious } from "../kinds/catalogue.ts";
 import { environmentFor } from "../reference.ts";
 import type { Suite } from "../suite.ts";
 
@@ -23,8 +23,8 @@ export function replacementOf({ target, build }: Attempt, attempts: readonly Att
 }
 
 /**
- * Says which target's files on this machine are no longer those that `attempts` tested, or resolves with null. The
- * remaining runs of a resumed suite run would not show that for a target whose plans have all run.
+ * Says which target may no longer be the build that `attempts` tested, or resolves with null. The remaining runs of a
+ * resumed suite run would not show that for a target whose plans have all run.
  */
 export async function findRebuiltTarget(
   attempts: readonly Attempt[],
@@ -32,17 +32,35 @@ export async function findRebuiltTarget(
   context: ResolveContext,
 ): Promise<string | null> {
   const compared = new Set<string>();
-  for (const { part, target, build, pod } of attempts) {
-    if (build === null || hashScopeOf(build) !== "files" || pod !== undefined || compared.has(target)) continue;
-    compared.add(target);
-    const entry = entries.find((one) => one.target === target || (comparesPrevious(one) && target === against));
-    const environment = environmentFor({ part, target }, context.environment);
-    const current =
-      entry === undefined ? null : await currentBuild(target, entry.registry, { ...context, environment });
-    if (current !== null && !isSameBuild(build, current))
-      return `${target} was ${hashedBuildText(build)}, and is now ${hashedBuildText(current)}`;
+  // A conformance test or a hunt records no build, so it relies on the target's other runs.
+  const identified = new Set(attempts.flatMap(({ target, build, bothBuilds }) => (build || bothBuilds ? target : [])));
+  for (const attempt of attempts) {
+    const { part, plan, pod } = attempt;
+    const entry = entries.find((one) => one.part === part && one.name === plan);
+    if (entry === undefined) continue;
+    for (const [target, build] of testedBuilds(attempt, usesPrevious(entry) ? against : null)) {
+      if (isExternal(readTarget(target, entry.registry.targets, "suite")))
+        return `${target} is a running cluster, which may have been changed since: its version does not identify its build`;
+      if ((part === "conformance" || part === "hunts") && target === attempt.target && !identified.has(target))
+        return `${target} may have been rebuilt since: none of its finished runs has recorded its build`;
+      if (build === null || hashScopeOf(build) !== "files" || pod !== undefined || compared.has(target)) continue;
+      compared.add(target);
+      const environment = environmentFor({ part, target }, context.environment);
+      const current = await currentBuild(target, entry.registry, { ...context, environment });
+      if (current !== null && !isSameBuild(build, current))
+        return `${target} was ${hashedBuildText(build)}, and is now ${hashedBuildText(current)}`;
+    }
   }
   return null;
+}
+
+/** The targets that a run depends on, each with its build if the run has recorded that. */
+function testedBuilds(
+  { target, build, bothBuilds }: Attempt,
+  against: string | null,
+): readonly (readonly [string, BuildIdentity | null])[] {
+  const own = [target, build ?? bothBuilds?.[1] ?? null] as const;
+  return against === null ? [own] : [own, [against, bothBuilds?.[0] ?? null]];
 }
 
 /** Null after an interrupt, or if the target is not available, which its next run reports. */

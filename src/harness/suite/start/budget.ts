@@ -1,4 +1,4 @@
-/** Decides what a suite with a `core` still requires when `--budget` gives it less time than its file does. */
+/** Decides what a suite still requires when `--budget` gives it less time than its file does. */
 import { sum } from "../../../base/sum.ts";
 import { type Entry, type EntryGroup, entryGroups, isBugPlan, type Part } from "../entry.ts";
 import { isSelfCheck } from "../kinds/catalogue.ts";
@@ -16,8 +16,10 @@ const RESERVED_FIRST: readonly Part[] = ["compare", "search"];
  * others stay required: a build cannot escape an entry by being slow.
  */
 export function withBudget(suite: Suite, budgetMs: number): Suite {
-  const { entries } = suite;
-  if (budgetMs >= suite.budgetMs || !entries.some(({ isCore }) => isCore)) return { ...suite, budgetMs };
+  if (budgetMs >= suite.budgetMs) return { ...suite, budgetMs };
+  // The user has asked for less time, so no comparison may take more.
+  const entries = suite.entries.map(({ mayOverrun: _, ...entry }): Entry => entry);
+  if (!entries.some(({ isCore }) => isCore)) return { ...suite, budgetMs, entries };
   const planned = entryGroups(entries.filter((entry) => entry.whyUnfit === undefined && !isBugPlan(entry)));
   const isKept = ([entry]: EntryGroup): boolean => entry.isCore === true || isSelfCheck(entry);
   const neededMs = (group: EntryGroup): number => sum(group.map((entry) => cautiousMs(entry, [])));

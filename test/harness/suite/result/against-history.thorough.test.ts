@@ -24,8 +24,8 @@ import type { Suite } from "../../../../src/harness/suite/suite.ts";
 import { type FakeSuiteRunner, fakeSuiteRunner, suiteOf } from "../fake-runner.ts";
 
 const HEAD = "name: own\nbudget: 10m\nmustFail: null\nplans: [steady]\n";
-const TRACKED = `${HEAD}metrics: [put.steady.p99]\n`;
-const FAILING = `${TRACKED}regressions: fail\n`;
+const FAILING = `${HEAD}metrics: [put.steady.p99]\n`;
+const TRACKED = `${FAILING}regressions: warn\n`;
 const GOOD = [5, 5.1, 4.9, 5, 5.2, 4.8];
 const EARLY_STEP = [1.654, 1.885, 1.844, 1.896, 3.002, 2.937, 2.84, 3.423, 3.034, 2.932, 2.865];
 

@@ -10,7 +10,8 @@ import { suiteRunResult } from "../../../../src/harness/suite/result/outputs.ts"
 import { slowTest } from "../../../support/effort.ts";
 import { fakeSuiteRunner, suiteOf } from "../fake-runner.ts";
 
-const SUITE = "{ name: own, budget: 10m, mustFail: null, plans: [{ plan: steady, metrics: [put.steady.p99] }] }";
+const SUITE =
+  "{ name: own, budget: 10m, mustFail: null, regressions: warn, plans: [{ plan: steady, metrics: [put.steady.p99] }] }";
 
 function p99(ms: number) {
   return [{ name: "put.steady.p99", value: ms * 1e6, unit: "ns", better: "lower" }];
