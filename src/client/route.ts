@@ -30,7 +30,7 @@ export const TICK_MS = 250;
 /** A probe without a response for this many ticks makes the endpoint faulty. */
 const OVERDUE_TICKS = 4;
 /** A connection that has delivered no byte during a whole probe is replaced: the network may have dropped it. */
-const PROBE_TIMEOUT_MS = 10_000;
+export const PROBE_TIMEOUT_MS = 10_000;
 const DEAD_TICKS = PROBE_TIMEOUT_MS / TICK_MS / 2;
 const NO_RESPONSE = "no response";
 

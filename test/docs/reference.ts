@@ -267,6 +267,7 @@ const OWN_LIMITS: Readonly<Record<string, string>> = {
   degradation: "300ms",
   failover: "10s",
   "call-rate": "100/s",
+  "call-timeouts": "1%",
   "call-outage": "5s",
   "view-lag": "10s",
   "lost-holds": "0",

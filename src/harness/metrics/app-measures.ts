@@ -13,6 +13,7 @@ import type { Scope } from "./scopes.ts";
 export type AppMeasureName =
   | "call-rate"
   | "call-errors"
+  | "call-timeouts"
   | "call-outage"
   | "call-p50"
   | "call-p99"
@@ -29,7 +30,17 @@ export function needing(setting: "command" | "view" | "leads"): Pick<Measure, "i
 }
 
 const OF_APP = { subjects: ["application"], better: "lower", isTimed: true, onlyIfNamed: true } as const;
-const OF_CALLS = { ...OF_APP, ...needing("command"), whyIncomplete: unseenText, whyUnknown: hiddenText } as const;
+/**
+ * Since revision 2, refused logins and late cancellations are errors, and all requests that need a quorum are calls.
+ */
+const OF_CALLS = {
+  ...OF_APP,
+  ...needing("command"),
+  whyIncomplete: unseenText,
+  whyUnknown: hiddenText,
+  revision: 2,
+} as const;
+const NO_CALL = "no call of the application ended in a success or an error";
 const LONGEST = { unit: "ns", aggregation: "maximum", overRuns: "worst" } as const;
 
 export const APP_MEASURES: Readonly<Record<AppMeasureName, Measure>> = {
@@ -46,12 +57,28 @@ export const APP_MEASURES: Readonly<Record<AppMeasureName, Measure>> = {
     ...OF_CALLS,
     label: "call error rate",
     definition:
-      "The share of the calls of all instances that the store could not serve, that reached their deadline, or whose connection ended first. Each retry is a call.",
+      "The share of the calls of all instances that the store could not serve, that timed out, whose login was refused, or whose connection ended first. Each retry is a call.",
     unit: "share",
     aggregation: "ratio",
     isIncident: true,
     read: ({ app }) => (app && callsIn(app) > 0 ? shareOf(total(app, "errors"), callsIn(app)) : undefined),
-    whyNoValue: () => "no call of the application ended in a success or an error",
+    whyNoValue: () => NO_CALL,
+  },
+  "call-timeouts": {
+    ...OF_CALLS,
+    label: "call timeout rate",
+    definition:
+      "The share of the calls of all instances that reached their deadline or the store's, or that the instance gave up after half a second or more. It leaves out the prompt errors, which a client can retry on another member.",
+    unit: "share",
+    aggregation: "ratio",
+    isIncident: true,
+    read({ app }) {
+      if (app === undefined || callsIn(app) === 0) return undefined;
+      if (app.instances.some(({ errors, errorKinds }) => errors > 0 && errorKinds === undefined)) return undefined;
+      return shareOf(sum(app.instances.flatMap(({ errorKinds }) => errorKinds?.timeout ?? [])), callsIn(app));
+    },
+    whyNoValue: ({ app }) =>
+      app && callsIn(app) > 0 ? "the release that made this run did not record the kinds of error" : NO_CALL,
   },
   "call-outage": {
     ...OF_CALLS,
@@ -59,9 +86,17 @@ export const APP_MEASURES: Readonly<Record<AppMeasureName, Measure>> = {
     label: "call outage",
     definition:
       "The longest time in which one instance had a call unanswered or failing, and none succeeded. An idle instance has none.",
-    read: ({ app }) =>
-      app && { value: Math.max(...app.instances.map(({ outage }) => outage.ns)), samples: callsIn(app) },
-    whyLowerBound: (scope) => unendedText(scope, "outage", "had not recovered") ?? unseenText(scope),
+    read({ app }) {
+      if (app === undefined) return undefined;
+      const value = Math.max(...app.instances.map(({ outage }) => outage.ns));
+      return value === 0 && callsIn(app) === 0 ? undefined : { value, samples: callsIn(app) };
+    },
+    whyLowerBound: (scope) =>
+      unendedText(scope, "outage", "had not recovered") ??
+      unseenText(scope) ??
+      // The value is then the rest of an earlier wait, or that of cancelled calls. No success has ended it.
+      (scope.app && callsIn(scope.app) === 0 ? NO_CALL : null),
+    whyNoValue: () => NO_CALL,
   },
   "call-p50": callLatency("p50", "median call latency"),
   "call-p99": callLatency("p99", "p99 call latency"),

@@ -2,10 +2,10 @@
 
 /**
  * `unserved`: a member responded that it could not serve the call. `timeout`: the call reached its own deadline or the
- * store's, or the instance closed the connection to give it up. `disconnected`: the connection ended first in any other
- * way.
+ * store's, or the instance gave it up after half a second or more. `disconnected`: the connection ended first in any
+ * other way. `unauthenticated`: the store did not accept the login, and the instance did not mend that at once.
  */
-export const CALL_ERRORS = ["unserved", "timeout", "disconnected"] as const;
+export const CALL_ERRORS = ["unserved", "timeout", "disconnected", "unauthenticated"] as const;
 export type CallError = (typeof CALL_ERRORS)[number];
 
 /** What an instance can suffer: failing or slow calls, an outage, no connection, a lagging view, and a loss. */
@@ -29,6 +29,8 @@ export interface InstanceSummary {
   readonly instance: string;
   readonly ok: number;
   readonly errors: number;
+  /** The `errors` by kind. Absent if there were none, and in the runs of releases up to 0.9.0. */
+  readonly errorKinds?: Readonly<Partial<Record<CallError, number>>>;
   readonly outage: LongestWait;
   /** The highest latency of its calls. Absent if it is below a second. */
   readonly slowestNs?: number;

@@ -133,6 +133,7 @@ const CASES: Readonly<Record<MeasureName, readonly Case[]>> = {
   "call-errors": [
     [CALLING, { "app.steady.call-errors": 0, "app.cut.call-errors": 0.5, "app.run.call-errors": 1 / 12 }],
   ],
+  "call-timeouts": [[CALLING, { "app.steady.call-timeouts": 0, "app.cut.call-timeouts": 0.25 }]],
   "call-outage": [[CALLING, { "app.steady.call-outage": 10 * MS, "app.cut.call-outage": 5 * SECOND }]],
   "call-p50": [[CALLING, { "app.cut.call-p50": 5 * MS }]],
   "call-p99": [[CALLING, { "app.run.call-p99": 10 * MS }]],

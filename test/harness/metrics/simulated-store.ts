@@ -317,7 +317,8 @@ export function calling(): Scenario {
   for (const instance of [0, 1])
     for (let i = 0; i < 1500; i++) {
       const isRefused = instance === 0 && isCut(i * 20 * MS);
-      script.call(i / 50, ((i % 10) + 1) / 1000, isRefused ? "unserved" : "answered", { instance });
+      const error = i % 20 < 10 ? "unserved" : "timeout";
+      script.call(i / 50, ((i % 10) + 1) / 1000, isRefused ? error : "answered", { instance });
     }
   const instances = new Map([
     ["app-n1", { lags: [CUT], isComplete: true }],

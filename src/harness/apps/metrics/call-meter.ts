@@ -2,6 +2,7 @@
 import type { Span } from "../../metrics/intervals.ts";
 import type { CallError } from "../../model/app-samples.ts";
 import type { CallEnding, CallObserver, ConnectionObserver, ConnectionState, Wait } from "../model/calls.ts";
+import { RefusedLogins } from "./refused-logins.ts";
 import { NOTABLE_WAIT_NS, OutageFinder } from "./waits.ts";
 
 /** A client that reconnects at once needs less than this. */
@@ -9,10 +10,15 @@ const RECONNECTION_NS = 250e6;
 /** A process closes its connections before its exit is noticed, and with a graceful stop even before it exits. */
 const EXIT_DELAY_NS = 2e9;
 const DEADLINE_SLACK_MS = 100;
+/**
+ * An instance that cancels a call sooner has lost interest, as in the loser of two hedged reads. This is half a second,
+ * less the time by which a client's timer of that length may have begun before the gateway read the call.
+ */
+const PATIENCE_NS = 480e6;
 /** Beyond this number, the last period is prolonged. */
 const UNCONNECTED_MAX = 10_000;
 
-/** `unfinished`: it was still waiting at the end of the run. */
+/** `unfinished`: it was still waiting when the run or the instance's process ended. */
 export interface EndedCall extends Span {
   readonly instance: string;
   readonly outcome: "ok" | "unfinished" | CallError;
@@ -28,6 +34,7 @@ export interface CallSink {
 interface OpenCall {
   readonly startNs: number;
   readonly timeoutMs: number | null;
+  readonly isLogin: boolean;
 }
 
 interface Connection {
@@ -46,6 +53,7 @@ export class CallMeter implements CallObserver {
   readonly #nowNs: () => number;
   readonly #sink: CallSink;
   readonly #outages: OutageFinder;
+  readonly #refused: RefusedLogins;
   readonly #connections = new Set<Connection>();
   /** The calls whose connection the instance has closed, oldest first. They are errors unless it was exiting. */
   readonly #givenUp: EndedCall[] = [];
@@ -59,6 +67,7 @@ export class CallMeter implements CallObserver {
     this.#nowNs = nowNs;
     this.#sink = sink;
     this.#outages = new OutageFinder((outage) => sink.addOutage(instance, outage));
+    this.#refused = new RefusedLogins((span) => sink.addCall({ instance, ...span, outcome: "unauthenticated" }));
   }
 
   connect(): ConnectionObserver {
@@ -71,11 +80,12 @@ export class CallMeter implements CallObserver {
         connection.state = state;
         this.#noteConnectivity();
       },
-      beginCall: (timeoutMs) => {
+      beginCall: (timeoutMs, isLogin = false) => {
         if (!this.#connections.has(connection)) return () => undefined;
-        const call = { startNs: this.#nowNs(), timeoutMs };
+        const call = { startNs: this.#nowNs(), timeoutMs, isLogin };
         connection.calls.add(call);
         this.#outages.began(call.startNs);
+        if (isLogin) this.#refused.loginBegan();
         return (ending) => {
           if (connection.calls.delete(call)) this.#end(call, ending);
         };
@@ -83,7 +93,7 @@ export class CallMeter implements CallObserver {
       hidesCalls: (what) => {
         this.whyHidden ??= `used ${what}`;
         // Their responses may never be read.
-        for (const _ of connection.calls) this.#outages.ended(this.#nowNs(), "cancelled");
+        for (const call of connection.calls) this.#end(call, "unprocessed");
         connection.calls.clear();
       },
       ended: (by) => this.#disconnect(connection, by),
@@ -93,52 +103,63 @@ export class CallMeter implements CallObserver {
   /** The calls that end with the instance's process are neither errors nor successes. */
   exited(): void {
     this.#countGivenUp(this.#nowNs() - EXIT_DELAY_NS);
-    this.#givenUp.length = 0;
+    for (const call of this.#givenUp.splice(0)) this.#countUnfinished(call);
     this.#stop("exit");
   }
 
   /** Nothing is measured afterwards. */
   finish(): void {
-    const endNs = this.#nowNs();
-    this.#countGivenUp(endNs);
-    for (const { calls } of this.#connections)
-      for (const { startNs } of calls)
-        if (endNs - startNs >= NOTABLE_WAIT_NS)
-          this.#sink.addCall({ instance: this.instance, startNs, endNs, outcome: "unfinished" });
+    this.#countGivenUp(this.#nowNs());
     this.#stop("end-of-run");
     this.#hasFinished = true;
   }
 
   #stop(cause: "exit" | "end-of-run"): void {
-    this.#outages.stop(this.#nowNs(), cause);
-    for (const { calls } of this.#connections) calls.clear();
+    const endNs = this.#nowNs();
+    this.#outages.stop(endNs, cause);
+    this.#refused.stop(endNs, cause);
+    for (const { calls } of this.#connections) {
+      for (const { startNs } of calls) this.#countUnfinished({ startNs, endNs });
+      calls.clear();
+    }
     this.#connections.clear();
     this.#hasLostConnection = false;
     this.#noteConnectivity();
   }
 
-  #end(call: OpenCall, ending: CallEnding): void {
-    const endNs = this.#nowNs();
-    // At its deadline, a gRPC client resets the stream just as it does to cancel the call.
-    const isTimeout = (ending === "cancelled" || ending === "unserved") && hasReachedDeadline(call, endNs);
-    const outcome = isTimeout ? "timeout" : ending === "answered" ? "ok" : ending;
-    this.#outages.ended(endNs, outcome === "ok" || outcome === "cancelled" ? outcome : "failed");
-    if (outcome === "cancelled") return;
-    const isAnswered = ending === "timeout" && !hasReachedDeadline(call, endNs);
-    const { startNs } = call;
-    this.#sink.addCall({ instance: this.instance, startNs, endNs, outcome, ...(isAnswered && { isAnswered }) });
+  #countUnfinished({ startNs, endNs }: Span): void {
+    if (endNs - startNs >= NOTABLE_WAIT_NS)
+      this.#sink.addCall({ instance: this.instance, startNs, endNs, outcome: "unfinished" });
+  }
+
+  /** With `mayBeExiting`, an error is counted only once the instance has lived on. */
+  #end(call: OpenCall, ending: CallEnding, mayBeExiting = false): void {
+    const span = { startNs: call.startNs, endNs: this.#nowNs() };
+    const outcome = outcomeOf(call, ending, span.endNs);
+    const result = outcome === "ok" || outcome === "cancelled" ? outcome : "failed";
+    // A new login ends no outage, because the store has yet to accept its token.
+    const isRelogin = call.isLogin && result === "ok" && this.#refused.awaitsRetry;
+    this.#outages.ended(span.endNs, isRelogin ? "cancelled" : result);
+    const isRefused = outcome === "unauthenticated" && !call.isLogin;
+    if (call.isLogin) this.#refused.loginEnded(span.endNs, result);
+    else this.#refused.callEnded(span, isRefused ? "refused" : result);
+    if (outcome === "cancelled" || isRefused) return;
+    const isAnswered = ending === "timeout" && !hasReachedDeadline(call, span.endNs);
+    const ended = { instance: this.instance, ...span, outcome, ...(isAnswered && { isAnswered }) };
+    if (mayBeExiting) this.#givenUp.push(ended);
+    else this.#sink.addCall(ended);
   }
 
   #disconnect(connection: Connection, by: "instance" | "other"): void {
     if (!this.#connections.delete(connection)) return;
     const endNs = this.#nowNs();
     this.#countGivenUp(endNs - EXIT_DELAY_NS);
+    // Closing the connection is how an HTTP/1.1 client cancels. A gRPC client that gives up on a connection because of
+    // one call fails the younger ones too.
+    const isAbandoned = [...connection.calls].some((call) => hasTimedOut(call, endNs));
     for (const call of connection.calls) {
-      if (by === "other") this.#end(call, "disconnected");
-      else {
-        this.#outages.ended(endNs, "failed");
-        this.#givenUp.push({ instance: this.instance, startNs: call.startNs, endNs, outcome: "timeout" });
-      }
+      const isCancelled = by === "instance" && (!isAbandoned || hasTimedOut(call, endNs));
+      this.#end(call, isCancelled ? "cancelled" : "disconnected", by === "instance");
     }
     connection.calls.clear();
     // An HTTP/1.1 client dials when it has a call, so it misses no connection that has carried a request. An instance
@@ -167,6 +188,19 @@ export class CallMeter implements CallObserver {
     const last = this.unconnected.length < UNCONNECTED_MAX ? undefined : this.unconnected.pop();
     this.unconnected.push({ startNs: last?.startNs ?? startNs, endNs });
   }
+}
+
+/** `cancelled` is neither a success nor an error. */
+function outcomeOf(call: OpenCall, ending: CallEnding, nowNs: number): "ok" | "cancelled" | CallError {
+  if (ending === "answered") return "ok";
+  if (ending === "unprocessed") return "cancelled";
+  if (ending === "cancelled") return hasTimedOut(call, nowNs) ? "timeout" : "cancelled";
+  return ending === "unserved" && hasReachedDeadline(call, nowNs) ? "timeout" : ending;
+}
+
+/** At its deadline, a gRPC client resets the stream just as it does to cancel the call. */
+function hasTimedOut(call: OpenCall, nowNs: number): boolean {
+  return nowNs - call.startNs >= PATIENCE_NS || hasReachedDeadline(call, nowNs);
 }
 
 /** The deadline began before the gateway read the call, which a busy host delays. */

@@ -28,6 +28,7 @@ export interface Failures extends Span {
 interface InstanceTally {
   ok: number;
   errors: number;
+  errorKinds?: Partial<Record<CallError, number>>;
   outage: LongestWait;
   slowestNs?: number;
 }
@@ -140,7 +141,11 @@ export class CallTallies implements CallSink {
       const tally = this.in(name);
       const own = tally.of(instance);
       if (outcome === "ok") own.ok++;
-      else if (outcome !== "unfinished") own.errors++;
+      else if (outcome !== "unfinished") {
+        own.errors++;
+        own.errorKinds ??= {};
+        own.errorKinds[outcome] = (own.errorKinds[outcome] ?? 0) + 1;
+      }
       if (!hasLatency(call)) continue;
       if (outcome !== "ok" && !call.isAnswered) tally.unanswered++;
       tally.latencies.record(latencyNs);

@@ -18,6 +18,8 @@ interface Outage {
   hasFailed: boolean;
   /** A pause after a failure, which belongs to the outage only if another failure follows. */
   pause: Span | null;
+  /** The longest pause that a failure has followed. */
+  backoffNs: number;
 }
 
 /**
@@ -54,7 +56,9 @@ export class OutageFinder {
       if (this.#waiting > 0) this.#outage = outageFrom(atNs);
     } else if (this.#outage !== null) {
       this.#outage.lastEndNs = atNs;
-      if (outcome === "failed") Object.assign(this.#outage, { hasFailed: true, pause: null });
+      const { pause, backoffNs } = this.#outage;
+      const longestNs = pause === null ? backoffNs : Math.max(backoffNs, pause.endNs - pause.startNs);
+      if (outcome === "failed") Object.assign(this.#outage, { hasFailed: true, pause: null, backoffNs: longestNs });
     }
   }
 
@@ -63,7 +67,9 @@ export class OutageFinder {
     const outage = this.#outage;
     if (outage === null) return;
     const endNs = this.#waiting > 0 ? atNs : outage.lastEndNs;
-    const goesOn = this.#waiting > 0 || (outage.hasFailed && atNs - endNs <= RETRY_PAUSE_NS);
+    // The next attempt of a client that doubles its backoff may still be due.
+    const isRetryDue = outage.hasFailed && atNs - endNs <= RETRY_PAUSE_NS + 2 * outage.backoffNs;
+    const goesOn = this.#waiting > 0 || isRetryDue;
     this.#close(endNs, cause === "end-of-run" && goesOn && endNs - outage.startNs >= NOTABLE_WAIT_NS);
     this.#waiting = 0;
   }
@@ -78,7 +84,7 @@ export class OutageFinder {
 }
 
 function outageFrom(atNs: number): Outage {
-  return { startNs: atNs, lastEndNs: atNs, hasFailed: false, pause: null };
+  return { startNs: atNs, lastEndNs: atNs, hasFailed: false, pause: null, backoffNs: 0 };
 }
 
 /** For each of `slices`, which are disjoint and sorted by time, the highest age that any of `waits` reached in it. */

@@ -1,8 +1,11 @@
 /** What a gateway tells about the connections and calls of one instance, as they happen. */
 import type { CallError } from "../../model/app-samples.ts";
 
-/** `answered` includes an answer such as "lease not found". `cancelled`: the instance reset the call's stream. */
-export type CallEnding = "answered" | "cancelled" | CallError;
+/**
+ * `answered` includes an answer such as "lease not found". `cancelled`: the instance reset the call's stream.
+ * `unprocessed`: a GOAWAY said that the member had not begun the call, which gRPC then sends again on its own.
+ */
+export type CallEnding = "answered" | "cancelled" | "unprocessed" | CallError;
 
 /** Ends a call. It has no effect on one that has ended, as all do with their connection. */
 export type EndCall = (ending: CallEnding) => void;
@@ -17,7 +20,7 @@ export interface ConnectionObserver {
   /** May be called repeatedly with the same state. */
   reached(state: ConnectionState): void;
   /** `timeoutMs` is the deadline that the call declares, if any. */
-  beginCall(timeoutMs: number | null): EndCall;
+  beginCall(timeoutMs: number | null, isLogin?: boolean): EndCall;
   /** The instance makes calls that cannot be read. `what` names them, as in "the v2 API". */
   hidesCalls(what: string): void;
   /** Only the first call counts. */

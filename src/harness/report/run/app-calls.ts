@@ -14,12 +14,13 @@ const ERROR_LABELS: Readonly<Record<CallError, string>> = {
   unserved: "the store could not serve it",
   timeout: "timed out",
   disconnected: "its connection ended",
+  unauthenticated: "its login was refused",
 };
 const ROWS_OPEN = 8;
 
 /** The id of the chart that shows an application's metric. Undefined if only the timeline does. */
 export function appPlotId({ what, measure }: Pick<MetricName, "what" | "measure">): string | undefined {
-  if (measure === "call-rate" || measure === "call-errors") return `app-${what}-calls`;
+  if (measure === "call-rate" || measure === "call-errors" || measure === "call-timeouts") return `app-${what}-calls`;
   if (measure === "call-outage" || measure === "view-lag") return `app-${what}-${measure}`;
   return measure.startsWith("call-") ? `app-${what}-latency` : undefined;
 }

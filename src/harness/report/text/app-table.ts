@@ -9,6 +9,7 @@ import type { Samples } from "../../model/samples.ts";
 const COLUMNS: Readonly<Record<AppMeasureName, string>> = {
   "call-rate": "ok/s",
   "call-errors": "errors",
+  "call-timeouts": "timeouts",
   "call-outage": "outage",
   "call-p50": "p50",
   "call-p99": "p99",

@@ -228,6 +228,7 @@ const instanceSummary = z.object({
   instance: text,
   ok: number,
   errors: number,
+  errorKinds: z.partialRecord(z.enum(CALL_ERRORS), number).optional(),
   outage: longestWait,
   slowestNs: number.optional(),
   isDisabled: z.literal(true).optional(),

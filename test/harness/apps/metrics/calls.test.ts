@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { HELD_MAX } from "../../../../src/harness/apps/metrics/call-tallies.ts";
 import { AppIntervals } from "../../../../src/harness/apps/metrics/intervals.ts";
 import type { MeasuredViews } from "../../../../src/harness/apps/metrics/summary.ts";
+import type { CallEnding } from "../../../../src/harness/apps/model/calls.ts";
 import { runSoFar, summarizeApps } from "../../../../src/harness/apps/run/summaries.ts";
 import { metricsOf } from "../../../../src/harness/metrics/metrics.ts";
 import { evaluateRunThresholds, readThresholds } from "../../../../src/harness/metrics/thresholds.ts";
@@ -163,7 +164,7 @@ test("a threshold is refused if the application lacks what its measure needs", (
   match(errorOf("w.run.call-errors < 1s", {}), /not a percentage/);
 });
 
-test("a cancellation and the instance's end are no errors, but a connection that ends first is one", () => {
+test("a prompt cancellation and the instance's end are no errors, but a connection that ends first is one", () => {
   const errors = (write: (script: CallScript) => unknown) =>
     run((s) => write(s.call(11, 0.1))).value("cut.call-errors");
   const waiting = (script: CallScript): CallScript => script.call(12, 0, null);
@@ -171,8 +172,8 @@ test("a cancellation and the instance's end are no errors, but a connection that
   const exit = (meter) => meter.exited();
   deepEqual(
     [
-      errors((script) => script.call(12, 1, "cancelled", { timeoutMs: 5000 })),
-      errors((script) => script.call(12, 9, "cancelled")),
+      errors((script) => script.call(12, 0.4, "cancelled", { timeoutMs: 5000 })),
+      errors((script) => waiting(script).at(12.4, close("instance"))),
       errors((script) => waiting(script).at(13, close("instance")).at(13.5, exit)),
       errors((script) => waiting(script).at(13, exit).at(13.1, close("other"))),
       errors((script) => waiting(script).at(13, close("instance")).at(20, exit)),
@@ -180,6 +181,57 @@ test("a cancellation and the instance's end are no errors, but a connection that
     ],
     [0, 0, 0, 0, 0.5, 0.5],
   );
+});
+
+test("`call-timeouts` leaves out the prompt errors, and a run that did not record their kinds has none", () => {
+  const { value, samples } = run((script) =>
+    script.call(11, 0.01).call(12, 0.01, "unserved").call(13, 0.01, "disconnected").call(14, 0.8, "cancelled"),
+  );
+  deepEqual([value("cut.call-errors"), value("cut.call-timeouts")], [0.75, 0.25]);
+  for (const { instances } of samples.applications[0].intervals) for (const one of instances) delete one.errorKinds;
+  const names = metricsOf(samples, NO_STALENESS).map(({ name }) => name);
+  deepEqual([names.includes("w.cut.call-errors"), names.includes("w.cut.call-timeouts")], [true, false]);
+});
+
+test("an interval without a call meets no limit on the outage", () => {
+  const { threshold } = run((script) => script.call(1, 0.01).call(29, 2));
+  match(threshold("after-cut.call-outage < 2s"), /^inconclusive: .*no call of the application/);
+  match(threshold("after-cut.call-outage < 0.5s"), /^missed/);
+  match(run((script) => script.call(1, 0.01)).threshold("cut.call-outage < 2s"), /^inconclusive: no call of/);
+});
+
+test("a wait that the end of the instance or of the run cuts short meets no limit", () => {
+  const crashed = run((script) =>
+    script
+      .call(11, 0.01)
+      .call(12, 0, null)
+      .at(21, (meter) => meter.exited()),
+  );
+  match(crashed.threshold("cut.call-max < 1s"), /^missed: 9.00 s/);
+  match(crashed.threshold("cut.call-max < 10s"), /^inconclusive: .*1 call got no response/);
+  const backingOff = run((script) => script.every(4, 50, 60, (at) => script.call(at, 0.01, "unserved")));
+  match(backingOff.threshold("run.call-outage < 20s"), /^inconclusive: .*had not recovered/);
+});
+
+test("a refused login is an error, unless the next attempt succeeds", () => {
+  const calling = (endingAt: (at: number, i: number) => CallEnding, loginsAt: readonly number[] = []) =>
+    run((script) => {
+      let i = 0;
+      script.every(0.1, 0.05, 62, (at) => script.call(at, 0.01, endingAt(at, i++)));
+      for (const at of loginsAt) script.call(at, 0.6, "answered", { isLogin: true });
+    });
+  const refusedUntil = (end: number) => (at: number) => (at > 10 && at < end ? "unauthenticated" : "answered");
+  const lockedOut = calling(refusedUntil(62));
+  equal(lockedOut.value("after-cut.call-errors"), 1);
+  match(lockedOut.threshold("run.call-outage < 90s"), /^inconclusive: 51.9 s .* had not recovered/);
+  equal(calling(refusedUntil(10.7), [10.07]).value("cut.call-errors"), 0);
+  equal(calling(refusedUntil(10.1)).value("cut.call-errors"), 0);
+  const late = calling(refusedUntil(20.6), [20]);
+  deepEqual([late.value("cut.call-errors")?.toFixed(1), late.seconds("cut.call-outage")], ["0.5", 10.61]);
+  const inTurn = calling((at, i) => (at > 10 && i % 4 === 0 ? "unauthenticated" : "answered"));
+  equal(inTurn.value("cut.call-errors"), 0.25);
+  const inVain = calling(refusedUntil(30), [11, 12, 13, 14]);
+  equal(inVain.seconds("cut.call-outage"), 20.01);
 });
 
 test("an outage lasts while calls wait or fail, and neither idle time nor another instance changes it", () => {
@@ -203,7 +255,7 @@ test("an outage lasts while calls wait or fail, and neither idle time nor anothe
         script.call(11, 7).every(0.1, 0, 60, (at) => script.call(at, 0.01, "answered", { instance: 1 })),
       ),
     ],
-    [0, 0.01, 0.5, 0.5, 10.01, 10.01, 5.1, 9.99, 0.01, 7.99, 3, 7],
+    [Number.NaN, 0.01, 0.5, 0.5, 10.01, 10.01, 5.1, 9.99, 0.01, 7.99, 3, 7],
   );
 });
 
@@ -247,14 +299,15 @@ test("an instance that has closed its connections, or dials for each call, is id
 
 test("a blackhole on an instance and the silence after it hide its calls, as does an unreadable protocol", () => {
   const hole = { injected: { members: ["w-n2"], consequence: {} }, healed: { silenceNs: ns(20) } };
-  const { threshold } = run(() => undefined, hole);
+  const calling = (script: CallScript) => script.call(1, 0.01).call(11, 0.01);
+  const { threshold } = run(calling, hole);
   match(
     threshold("cut.call-errors < 1%"),
     /^inconclusive: .*w-n2 could not be seen for 20.0 s, since it had its packets/,
   );
   match(threshold("after-cut.call-outage < 1s"), /^inconclusive/);
   match(threshold("steady.call-outage < 1s"), /^met/);
-  match(run(() => undefined, { healed: hole.healed }).threshold("cut.call-outage < 1s"), /^met/);
+  match(run(calling, { healed: hole.healed }).threshold("cut.call-outage < 1s"), /^met/);
   const hidden = run((script) => script.at(50, (_, connection) => connection.hidesCalls("the v2 API")));
   match(hidden.threshold("steady.call-outage < 1s"), /^inconclusive: .*since it used the v2 API/);
 });
@@ -447,13 +500,13 @@ test("the table has each interval, marks lower bounds, and leaves out what an ap
   const [calls] = appTables(run(roundRobin).samples);
   deepEqual(
     calls.columns.map(({ title }) => title),
-    ["ok/s", "errors", "outage", "p50", "max"],
+    ["ok/s", "errors", "timeouts", "outage", "p50", "max"],
   );
   deepEqual(
     calls.rows.map(([interval]) => interval),
     ["steady", "cut", "after-cut", "run"],
   );
-  deepEqual(calls.rows[1], ["cut", "7/s", "30 %", "200 ms", "4.01 ms", "≥1.99 s"]);
+  deepEqual(calls.rows[1], ["cut", "7/s", "30 %", "30 %", "200 ms", "4.01 ms", "≥1.99 s"]);
   deepEqual(appTables(viewsWith([[10.2, 30.5]]).samples)[0].rows[1], ["cut", "20.3 s"]);
   deepEqual(appTables(run(() => undefined).samples), []);
 });

@@ -40,10 +40,15 @@ export class CallScript {
   }
 
   /** With the ending null, the call is never answered. */
-  call(start: number, length: number, ending: CallEnding | null = "answered", { instance = 0, timeoutMs = null } = {}) {
+  call(
+    start: number,
+    length: number,
+    ending: CallEnding | null = "answered",
+    { instance = 0, timeoutMs = null, isLogin = false } = {},
+  ) {
     let end: EndCall;
     const begin = (_: CallMeter, connection: ConnectionObserver): void => {
-      end = connection.beginCall(timeoutMs);
+      end = connection.beginCall(timeoutMs, isLogin);
     };
     this.at(start, begin, instance);
     return ending === null ? this : this.at(start + length, () => end(ending));

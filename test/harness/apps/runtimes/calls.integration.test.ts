@@ -1,10 +1,11 @@
 /** How the gateway sees calls end, between Node's own HTTP/2 and HTTP/1.1 clients and servers. */
 import { deepEqual } from "node:assert/strict";
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
 import { createServer as createHttpServer, request } from "node:http";
 import { connect, constants, createServer, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo, Server } from "node:net";
 import { type TestContext, test } from "node:test";
+import { Etcd } from "../../../../src/client/node.ts";
 import { CallMeter } from "../../../../src/harness/apps/metrics/call-meter.ts";
 import { Gateway, Listeners } from "../../../../src/harness/apps/runtimes/gateway.ts";
 import { PLAIN } from "../../../../src/harness/apps/runtimes/transport.ts";
@@ -36,9 +37,9 @@ async function grpc(t: TestContext) {
   const session = connect(rig.url).on("error", () => undefined);
   t.after(() => session.destroy());
   /** Resolves when the member has the call. */
-  async function call(path: string, headers: object = {}) {
+  async function call(path: string, headers: object = {}, request = MESSAGE) {
     const client = session.request({ ":method": "POST", ":path": path, ...headers }).on("error", () => undefined);
-    client.resume().write(MESSAGE);
+    client.resume().write(request);
     const [member] = (await once(server, "stream")) as [ServerHttp2Stream];
     await once(
       member.on("error", () => undefined),
@@ -46,8 +47,8 @@ async function grpc(t: TestContext) {
     );
     return { client, member };
   }
-  async function respond(path: string, code: number, message = ""): Promise<void> {
-    const { client, member } = await call(path);
+  async function respond(path: string, code: number, message = "", request = MESSAGE): Promise<void> {
+    const { client, member } = await call(path, {}, request);
     const status = { "grpc-status": code, "grpc-message": encodeURIComponent(message) };
     if (code !== 0) member.respond(status, { endStream: true });
     else {
@@ -95,13 +96,64 @@ test("watches, Lock, Campaign and a library's probes are no calls, but a login i
 
 test("a reset of a stream is a timeout at the call's deadline, and a cancellation before it", async (t) => {
   const { call, clock, outcomes } = await grpc(t);
-  for (const waitedNs of [0.5e9, 1.99e9]) {
-    const { client, member } = await call(PUT, { "grpc-timeout": "1999876u" });
+  for (const waitedNs of [0.1e9, 0.39e9]) {
+    const { client, member } = await call(PUT, { "grpc-timeout": "399876u" });
     clock.nowNs += waitedNs;
     client.close(constants.NGHTTP2_CANCEL);
     await once(member, "close");
   }
   deepEqual(outcomes, ["timeout"]);
+});
+
+test("a call is a timeout if its client cancels it after half a second, whatever its deadline", async (t) => {
+  const { call, clock, outcomes } = await grpc(t);
+  for (const headers of [{}, { "grpc-timeout": "60S" }])
+    for (const waitedNs of [0.45e9, 0.5e9]) {
+      const { client, member } = await call(PUT, headers);
+      clock.nowNs += waitedNs;
+      client.close(constants.NGHTTP2_CANCEL);
+      await once(member, "close");
+    }
+  deepEqual(outcomes, ["timeout", "timeout"]);
+});
+
+test("a member list is a call only if it is linearizable, and AuthStatus needs a quorum too", async (t) => {
+  const { respond, outcomes } = await grpc(t);
+  await respond("/etcdserverpb.Cluster/MemberList", 14);
+  deepEqual(outcomes, []);
+  await respond("/etcdserverpb.Cluster/MemberList", 14, "", Buffer.from([0, 0, 0, 0, 2, 8, 1]));
+  await respond("/etcdserverpb.Auth/AuthStatus", 14);
+  deepEqual(outcomes, ["unserved", "unserved"]);
+});
+
+test("the probes of faultline's own client are no calls", async (t) => {
+  const server = createServer();
+  const { url, gateway, outcomes } = await gatewayTo(t, server);
+  const probed = new EventEmitter();
+  server.on("stream", (stream, headers) => {
+    stream.on("error", () => undefined);
+    if (headers[":path"].endsWith("/MemberList")) stream.once("data", () => probed.emit("probe"));
+  });
+  const etcd = new Etcd({ endpoints: [url] });
+  t.after(() => etcd.close());
+  etcd.put("k", "v").catch(() => undefined);
+  await once(probed, "probe");
+  gateway.reset();
+  deepEqual(outcomes, ["disconnected"]);
+});
+
+test("a refused token is an error unless the next attempt succeeds", async (t) => {
+  const { respond, clock, meter, outcomes } = await grpc(t);
+  await respond(PUT, 16, "etcdserver: invalid auth token");
+  await respond("/etcdserverpb.Auth/Authenticate", 0);
+  await respond(PUT, 0);
+  clock.nowNs += 1e9;
+  await respond(PUT, 16, "etcdserver: invalid auth token");
+  await respond(PUT, 3, "etcdserver: revision of auth store is old");
+  await respond(PUT, 3, "etcdserver: user name is empty");
+  clock.nowNs += 1e9;
+  meter.finish();
+  deepEqual(outcomes, ["ok", "ok", "unauthenticated", "unauthenticated", "unauthenticated"]);
 });
 
 test("each keepalive is a call, and those without a response fail with their connection", async (t) => {
@@ -122,15 +174,20 @@ test("a response that a fault has kept from the instance is no success", async (
   deepEqual(outcomes, ["disconnected"]);
 });
 
-test("the JSON gateway's errors count alike, and a client that hangs up on its call has timed out", async (t) => {
+test("the JSON gateway's errors count alike, and a client that hangs up on a slow call has timed out", async (t) => {
   const server = createHttpServer();
-  const { url, meter, gateway, outcomes } = await gatewayTo(t, server);
-  const post = (path: string) => request(`${url}/v3/${path}`, { method: "POST", agent: false }).end("{}");
+  const { url, meter, clock, gateway, outcomes } = await gatewayTo(t, server);
+  const post = (path: string) =>
+    request(`${url}/v3/${path}`, { method: "POST", agent: false }).end(
+      path === "cluster/member/list" ? '{"linearizable":true}' : "{}",
+    );
   const cases = [
     ["kv/put", 200, "{}", "ok"],
     ["lease/revoke", 404, '{"code":5,"message":"etcdserver: requested lease not found"}', "ok"],
     ["election/leader", 500, '{"error":"election: no leader","code":2}', "ok"],
     ["kv/put", 503, '{"code":14,"message":"etcdserver: no leader"}', "unserved"],
+    ["cluster/member/list", 503, '{"code":14,"message":"etcdserver: no leader"}', "unserved"],
+    ["auth/authenticate", 401, "Unauthorized", "unauthenticated"],
     ["kv/put", 502, "Bad Gateway", "unserved"],
     ["lease/keepalive", 200, '{"result":{}}', "ok"],
     ["lease/keepalive", 200, '{"error":{"grpc_code":14,"message":"etcdserver: no leader"}}', "unserved"],
@@ -142,10 +199,13 @@ test("the JSON gateway's errors count alike, and a client that hangs up on its c
     const [response] = await once(post(path), "response");
     await once(response.resume(), "end");
   }
-  const hanging = post("kv/range").on("error", () => undefined);
-  await once(server, "request");
-  hanging.destroy();
-  await eventually(() => gateway.open === 0);
+  for (const waitedNs of [0.1e9, 0.5e9]) {
+    const hanging = post("kv/range").on("error", () => undefined);
+    await once(server, "request");
+    clock.nowNs += waitedNs;
+    hanging.destroy();
+    await eventually(() => gateway.open === 0);
+  }
   meter.finish();
   deepEqual(outcomes, [...cases.map(([, , , outcome]) => outcome), "timeout"]);
 });

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { Flag, FrameType, PREFACE, writeFrameHeader } from "../../../../src/grpc/frames.ts";
+import { CallMeter } from "../../../../src/harness/apps/metrics/call-meter.ts";
 import type { TrafficEvent } from "../../../../src/harness/apps/model/traffic-events.ts";
 import { Tap } from "../../../../src/harness/apps/runtimes/tap/tap.ts";
 import * as pb from "../../../../src/proto/gen/etcdserverpb.ts";
@@ -40,6 +41,27 @@ function data<Message>(stream: number, codec: MessageCodec<Message>, fields: Par
   const bytes = codec.encode(codec.create(fields));
   return frame(FrameType.DATA, 0, stream, Buffer.concat([Buffer.of(0, 0, 0, 0, bytes.length), bytes]));
 }
+
+test("a call above the last stream of a GOAWAY is neither a success nor an error", () => {
+  const outcomes: string[] = [];
+  const clock = { nowNs: 0 };
+  const sink = { addCall: ({ outcome }) => outcomes.push(outcome), addOutage: () => undefined };
+  const meter = new CallMeter("w-n1", () => clock.nowNs, sink);
+  const tap = new Tap(() => undefined, meter.connect("n1"));
+  const goAway = (lastId: number): Buffer => {
+    const payload = Buffer.alloc(8);
+    payload.writeUInt32BE(lastId);
+    return frame(FrameType.GOAWAY, 0, 0, payload);
+  };
+  tap.read("request", Buffer.concat([PREFACE, call(1, "KV/Put")]));
+  tap.read("response", goAway(2 ** 31 - 1));
+  tap.read("request", Buffer.concat([call(3, "KV/Put"), call(5, "KV/Put")]));
+  clock.nowNs += 1e9;
+  tap.read("response", goAway(3));
+  tap.read("request", call(7, "KV/Put"));
+  tap.close();
+  assert.deepEqual(outcomes, ["disconnected", "disconnected"]);
+});
 
 test("in gRPC, only a response that shows a change counts as a write", () => {
   const { tap, seen, respond } = tapped();

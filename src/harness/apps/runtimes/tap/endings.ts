@@ -28,6 +28,8 @@ export function endingOfStatus(code: number, message: string): CallEnding {
   if (code === StatusCode.OK) return "answered";
   const errorClass = classifyError(message);
   if (errorClass === "timeout" || code === StatusCode.DEADLINE_EXCEEDED) return "timeout";
+  const lacksLogin = errorClass === "expired-login" || errorClass === "no-user" || message === ETCD_MESSAGES.authFailed;
+  if (lacksLogin || code === StatusCode.UNAUTHENTICATED) return "unauthenticated";
   if (errorClass !== "other") return UNSERVED_CLASSES.includes(errorClass) ? "unserved" : "answered";
   // Another member would serve what a learner refuses, and no member would accept an oversized request.
   if (message === ETCD_MESSAGES.notForLearner) return "unserved";
@@ -37,6 +39,7 @@ export function endingOfStatus(code: number, message: string): CallEnding {
 
 /** For a response of the JSON gateway that has no gRPC status in its body. */
 export function endingOfHttpStatus(status: number): CallEnding {
+  if (status === 401) return "unauthenticated";
   if (status === 408 || status === 504) return "timeout";
   return status === 429 || (status >= 500 && status !== 501) ? "unserved" : "answered";
 }

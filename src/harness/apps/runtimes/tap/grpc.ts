@@ -1,5 +1,6 @@
 /** Splits both directions of an HTTP/2 connection into gRPC calls and their messages. */
 import { unzipSync } from "node:zlib";
+import { PROBE_TIMEOUT_MS } from "../../../../client/route.ts";
 import { Flag, FrameParser, FrameType, PREFACE } from "../../../../grpc/frames.ts";
 import { HeaderBlocks } from "../../../../grpc/header-blocks.ts";
 import { MessageReader } from "../../../../grpc/messages.ts";
@@ -9,15 +10,11 @@ import type { CallEnding, ConnectionObserver } from "../../model/calls.ts";
 import type { TrafficListener } from "../../model/traffic-events.ts";
 import { MESSAGE_MAX_BYTES, openCall, PENDING_MAX } from "./calls.ts";
 import { endingOfStatus } from "./endings.ts";
-import { type MeasuredCall, measured } from "./measured.ts";
+import { type MeasuredCall, measured, type RequestHead } from "./measured.ts";
 
 const FRAME_MAX_BYTES = 2 ** 24;
+const STREAM_ID_MAX = 2 ** 31 - 1;
 const JSON_OVER_HTTP2 = "JSON over HTTP/2";
-
-interface RequestHead {
-  readonly path: string;
-  readonly timeoutMs: number | null;
-}
 
 interface Stream {
   readonly call: MeasuredCall;
@@ -31,6 +28,8 @@ export class GrpcTap {
   readonly #observer: ConnectionObserver;
   readonly #streams = new Map<number, Stream>();
   #prefaceLeft = PREFACE.length;
+  /** The highest stream that the member will process. A GOAWAY lowers it. */
+  #lastId = STREAM_ID_MAX;
   readonly #blocks = new HeaderBlocks(requestHeadOf, { block: (id, _, head) => this.#open(id, head) });
   readonly #responseBlocks = new HeaderBlocks(endingOf, {
     block: (id, isLast, ending) => isLast && this.#end(id, ending),
@@ -48,6 +47,7 @@ export class GrpcTap {
       if (type === FrameType.HEADERS) this.#responseBlocks.headers(flags, id, bytes, start, end);
       else if (type === FrameType.CONTINUATION) this.#responseBlocks.continuation(flags, bytes, start, end);
       else if (type === FrameType.DATA) this.#data("response", id, flags, bytes.subarray(start, end));
+      else if (type === FrameType.GOAWAY) this.#goAway(bytes.readUInt32BE(start) & STREAM_ID_MAX);
       // Either way, the stream ends without a status.
       if (type === FrameType.RST_STREAM || (type === FrameType.DATA && (flags & Flag.END_STREAM) !== 0))
         this.#end(id, "unserved");
@@ -75,15 +75,22 @@ export class GrpcTap {
     for (const id of this.#streams.keys()) this.#end(id, "disconnected");
   }
 
-  #open(id: number, { path, timeoutMs }: RequestHead): void {
+  #goAway(lastId: number): void {
+    this.#lastId = lastId;
+    for (const id of this.#streams.keys()) if (id > lastId) this.#end(id, "unprocessed");
+  }
+
+  #open(id: number, head: RequestHead): void {
+    const { path } = head;
     // Some clients send their calls without waiting for the member's first frame.
     this.#observer.reached("grpc");
     if (/^\/v\d(alpha|beta)?\//.test(path)) {
       this.#emit({ kind: "unreadable", reason: JSON_OVER_HTTP2 });
       this.#observer.hidesCalls(JSON_OVER_HTTP2);
     }
+    if (id > this.#lastId) return;
     if (this.#streams.size >= PENDING_MAX) throw new Error("too many open calls");
-    const call = measured(path, openCall(path, this.#emit), timeoutMs, this.#observer);
+    const call = measured(head, openCall(path, this.#emit), this.#observer);
     if (call === null) return;
     this.#streams.set(id, { call, request: messageReader(), response: messageReader() });
   }
@@ -108,7 +115,10 @@ export class GrpcTap {
 }
 
 function requestHeadOf(fields: readonly string[]): RequestHead {
-  return { path: fieldOf(fields, ":path") ?? "", timeoutMs: parseTimeout(fieldOf(fields, "grpc-timeout") ?? "") };
+  const timeoutMs = parseTimeout(fieldOf(fields, "grpc-timeout") ?? "");
+  const isOwnClient = fieldOf(fields, "user-agent")?.startsWith("grpc-ts-faultline/") === true;
+  const resemblesProbe = isOwnClient && timeoutMs === PROBE_TIMEOUT_MS && fieldOf(fields, "hasleader") === "true";
+  return { path: fieldOf(fields, ":path") ?? "", timeoutMs, resemblesProbe };
 }
 
 /** What a response's headers mean if they are its last. */

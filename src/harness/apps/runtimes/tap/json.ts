@@ -64,7 +64,7 @@ export class JsonTap {
     const { pathname } = new URL(target, "http://member");
     const method = methodAt(pathname.replace(/^\/v3alpha\//, "/v3/"));
     const path = method?.path ?? pathname;
-    const call = measured(path, openCall(path, this.#emit), null, this.#observer);
+    const call = measured({ path, timeoutMs: null }, openCall(path, this.#emit), this.#observer);
     this.#pending.push({ call, isHead: verb === "HEAD", isStream: method?.responseStream === true });
     this.#requestBody = this.#bodyFor(call?.request, false);
     return true;

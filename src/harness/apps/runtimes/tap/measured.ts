@@ -1,4 +1,5 @@
 /** Reports the start and the end of those calls whose duration says how well the store serves an instance. */
+import { MemberListRequest } from "../../../../proto/gen/etcdserverpb.ts";
 import { Auth, Cluster, Election, Lease, Lock, Maintenance, Watch } from "../../../../proto/gen/rpc.ts";
 import type { ConnectionObserver, EndCall } from "../../model/calls.ts";
 import { type Call, PENDING_MAX } from "./calls.ts";
@@ -10,11 +11,16 @@ const UNMEASURED_PATHS: readonly string[] = [
   Election.Campaign.path,
   Election.Observe.path,
   Maintenance.Snapshot.path,
-  // Client libraries probe members with these. A member without a quorum answers them, which would end an outage.
-  Auth.AuthStatus.path,
+  // Client libraries probe members with this. A member without a quorum answers it, which would end an outage.
   Maintenance.Status.path,
-  Cluster.MemberList.path,
 ];
+
+export interface RequestHead {
+  readonly path: string;
+  readonly timeoutMs: number | null;
+  /** Whether it has the headers of the linearizable MemberList with which faultline's own client probes a member. */
+  readonly resemblesProbe?: boolean;
+}
 
 export interface MeasuredCall extends Call {
   /** Ends the call, or all keepalives that its stream has not answered. */
@@ -23,16 +29,30 @@ export interface MeasuredCall extends Call {
 
 /** Adds the measurement to what else is read from the call at `path`. Null if there is neither. */
 export function measured(
-  path: string,
+  { path, timeoutMs, resemblesProbe }: RequestHead,
   call: Call | null,
-  timeoutMs: number | null,
   observer: ConnectionObserver,
 ): MeasuredCall | null {
   if (path.startsWith("/v2/keys")) observer.hidesCalls("the v2 API");
   if (!/^\/(etcdserverpb|v3electionpb|v3lockpb)\./.test(path) || UNMEASURED_PATHS.includes(path)) return call;
-  if (path !== Lease.LeaseKeepAlive.path) return { ...call, settle: observer.beginCall(timeoutMs) };
+  if (path === Cluster.MemberList.path) return resemblesProbe ? null : memberList(timeoutMs, observer);
+  if (path === Lease.LeaseKeepAlive.path) return keepalives(call, timeoutMs, observer);
+  return { ...call, settle: observer.beginCall(timeoutMs, path === Auth.Authenticate.path) };
+}
 
-  // Each keepalive is a call. A member answers those of one stream in their order.
+/** Only a linearizable list needs a quorum. Any other is a probe, like Status. */
+function memberList(timeoutMs: number | null, observer: ConnectionObserver): MeasuredCall {
+  let end: EndCall | undefined;
+  return {
+    request(decode) {
+      if (decode(MemberListRequest).linearizable) end ??= observer.beginCall(timeoutMs);
+    },
+    settle: (ending) => end?.(ending),
+  };
+}
+
+/** Each keepalive is a call. A member answers those of one stream in their order. */
+function keepalives(call: Call | null, timeoutMs: number | null, observer: ConnectionObserver): MeasuredCall {
   const waiting: EndCall[] = [];
   return {
     ...call,
