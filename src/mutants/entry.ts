@@ -117,9 +117,8 @@ function cpuMicros(): number {
 /** Puts the fault-injectable disk underneath the mutant's own disk hook. */
 function withFaultyDisk(hooks: MutationHooks, file: string | undefined): MutationHooks {
   if (file === undefined) return hooks;
-  const { disk: broken = (disk) => disk } = hooks;
   const listener = { onUnsynced: numberWriter(`${file}.unsynced`), onDelay: numberWriter(`${file}.delayed`) };
-  return { ...hooks, disk: (disk) => broken(faultyDisk(disk, () => readFaults(file), listener, nodeClock)) };
+  return { ...hooks, device: (disk) => faultyDisk(disk, () => readFaults(file), listener, nodeClock) };
 }
 
 /** Overwrites the number in a file in place, without truncating it: the process may be killed at any moment. */

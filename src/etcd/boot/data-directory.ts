@@ -119,12 +119,15 @@ export async function openData(
   config: Config,
   events: StorageEvents,
   trace: Trace,
-  { disk: wrap = (disk) => disk, backend, openStore = (open) => open(), knobs = KNOBS }: MutationHooks = {},
+  hooks: MutationHooks = {},
   origins: Origins = configuredOrigins(config),
 ): Promise<MemberData> {
   const folder = join(config.dataDir, MEMBER_FOLDER);
-  const files = wrap(await memberDisk(config));
-  const disk = timedDisk(config.skipsSync ? unsyncedDisk(files) : files, (seconds) => events.synced(seconds));
+  const { device = (disk) => disk, disk: wrap = (disk) => disk } = hooks;
+  const { backend, openStore = (open) => open(), knobs = KNOBS } = hooks;
+  // A sync that is skipped is not counted, as in Go etcd: operators and `compare` take the count as evidence.
+  const files = wrap(timedDisk(device(await memberDisk(config)), (seconds) => events.synced(seconds)));
+  const disk = config.skipsSync ? unsyncedDisk(files) : files;
   try {
     const log = await readIdentity(disk, LOG_FOLDER);
     const { identity, members, bootstrap, joins } = await origins.originOf(log);

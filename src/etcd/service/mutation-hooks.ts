@@ -15,6 +15,9 @@ import type { LeaseService } from "./lease.ts";
 export interface MutationHooks {
   /** Replaces the size thresholds. The simulator takes them from its scenario instead. */
   readonly knobs?: Knobs;
+  /** Wraps the disk beneath the server, whose syncs the server counts and times. Unused in the simulator. */
+  readonly device?: (disk: Disk) => Disk;
+  /** Wraps the server's own use of the disk. */
   readonly disk?: (disk: Disk) => Disk;
   /** Mutation points of the store's file. Unused in the simulator, which has no such file. */
   readonly backend?: BackendMutationPoints;

@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import type { Comparison } from "../../../src/harness/bench/compare/comparison.ts";
 import { COMPARISON_FILES } from "../../../src/harness/bench/compare/document.ts";
-import { countsFlushes } from "../../../src/harness/bench/compare/flushes.ts";
 import { Faultline, Workspace } from "../../support/faultline.ts";
 import { faultlineInProcess } from "../../support/in-process.ts";
 import { nightlyCases } from "../../support/nightly.ts";
@@ -27,8 +26,7 @@ for (const [name, cause] of [
     /^FAIL {2}safety run of mutant:answer-early: Consistency violation \(linearizable\).*stale read: client \d+'s get /ms,
   ]),
 ] as const)
-  test(`mutant:${name} fails its safety checks, so no pair is measured`, async (t) => {
-    if (name === "skip-sync" && !countsFlushes(workspace.folder)) return t.skip("this disk counts no flushes");
+  test(`mutant:${name} fails its safety checks, so no pair is measured`, async () => {
     const [junit, markdown] = [join(workspace.folder, `${name}.xml`), join(workspace.folder, `${name}.md`)];
     // The duration also scales the capacity run, which would otherwise use both cores for longer than all the rest.
     const args = [`mutant:${name}`, "ts", "--duration", "4s", "--junit", junit, "--markdown", markdown, "--github"];

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { countsFlushes } from "../../../src/harness/bench/compare/flushes.ts";
 import { flawedBuild, start, workspace } from "../../commands/compare/tiny-costs.ts";
 import { eventually } from "../../support/etcd-server.ts";
 import { nightlyTest } from "../../support/nightly.ts";
@@ -31,8 +30,7 @@ test("a build passes against itself, and names the case that it cannot run", asy
   assert.match(stdout, /Skipped put-follower: A \(ts\) has no follower/);
 });
 
-test("a build that saves time by skipping syncs has a violation, and is not measured", async (t) => {
-  if (!countsFlushes(workspace.folder)) return t.skip("this disk counts no flushes");
+test("a build that saves time by skipping syncs has a violation, and is not measured", async () => {
   const { code, comparison } = await start("unsynced", "mutant:skip-sync", "put").ended;
   assert.deepEqual([code, comparison.judged], [2, []]);
   assert.match(comparison.headline, /mutant:skip-sync: the store acknowledges puts before they are synced/);

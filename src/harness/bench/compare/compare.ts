@@ -40,6 +40,7 @@ import {
 import { changeRecord } from "./record.ts";
 import { buildRoundTripWarnings, type RunNetwork } from "./round-trips.ts";
 import { expectedPairMs, fullBudgetMs, plannedLooks } from "./schedule.ts";
+import { durabilityEvidence } from "./syncs.ts";
 import { namesOf } from "./text.ts";
 import { hadUnlikeLeaders } from "./work.ts";
 
@@ -106,6 +107,7 @@ class ComparisonRunner {
         b: isQualified ? await qualify(b, this.#names[1], options.label) : untestedBuild(b),
       };
       if (builds.b.promises.verdict !== "kept") return this.#end(builds, 0);
+      this.#evidence.push(...durabilityEvidence(builds.b.promises, this.#names[1]));
       const capacities = [builds.a, builds.b].map(({ capacityPerSecond }) => capacityPerSecond as number);
       const rate = fixedRate(this.#options.phase, capacities);
       await this.#measure({ a, b }, rate);

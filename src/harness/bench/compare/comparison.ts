@@ -75,8 +75,16 @@ export interface LimitResult extends Change {
   readonly pairsNeeded: number | null;
 }
 
+/** The result of the sync probe. */
+export interface SyncProbe {
+  /** The share of sequential puts with a sync before their response. It must be 1. Null if it is unknown. */
+  readonly flushed: number | null;
+  /** Set if the share comes from the members' own counts of WAL syncs, and not from the disk's count of flushes. */
+  readonly isOwnCount?: true;
+}
+
 /** The result of a build's safety checks, which it must pass before its performance is compared. */
-export interface SafetyResult {
+export interface SafetyResult extends SyncProbe {
   /**
    * The result of the capacity and safety runs: `kept` is a pass, `broken` a consistency violation, and `unknown`
    * anything else, including a crash.
@@ -85,8 +93,6 @@ export interface SafetyResult {
   readonly headline: string;
   /** The folder of the build's safety run, or null if there was none. */
   readonly run: string | null;
-  /** The share of sequential puts with a disk flush before their response. It must be 1. Null if it is unknown. */
-  readonly flushed: number | null;
 }
 
 export interface Build {

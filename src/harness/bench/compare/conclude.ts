@@ -16,6 +16,7 @@ import { changeOf, evaluateLimits, failsEarly, UNTESTED_TAILS } from "./changes.
 import type { Change, Comparison, Limit, LimitResult, Pair } from "./comparison.ts";
 import { changeRecord } from "./record.ts";
 import { safetySubject } from "./safety.ts";
+import { durabilityProviso } from "./syncs.ts";
 import { changeText } from "./text.ts";
 import { compareErrorRates, compareHitRates, compareListRates, WORK_SUBJECT } from "./work.ts";
 
@@ -118,7 +119,7 @@ function withHeadline(
   const lead = leadingChange(changes, causes);
   const headline =
     lead === undefined
-      ? headlineOf({ ...outcome, reasons: causes }, passText(judged, names))
+      ? headlineOf({ ...outcome, reasons: causes }, passText(judged, names) + durabilityProviso(outcome))
       : pairedHeadline(lead, changes, names);
   return { outcome, headline, exitCode: outcome.exitCode };
 }

@@ -14,9 +14,9 @@ const DISK_STATS = "/proc/diskstats";
 const FLUSHES_COLUMN = 18;
 
 const TRIED_SYNCS = 10;
-const PUTS = 300;
+export const PUTS = 300;
 /** The number of puts without a flush that is tolerated as chance. */
-const MISSING_MAX = 2;
+export const MISSING_MAX = 2;
 
 /** The number of flushes of all disks since boot, or null if the system does not report it. */
 export function flushesDone(statistics: string = readStatistics()): number | null {
@@ -48,13 +48,13 @@ export function countsFlushes(folder: string): boolean {
 
 /**
  * Sends sequential puts. Returns 1 if at most `MISSING_MAX` of them lacked a disk flush; otherwise stops, and returns
- * the share that had one.
+ * the share that had one. Returns null if the time was up after so few puts that chance would excuse them all.
  */
 export async function flushedShare(
   put: () => Promise<unknown>,
   done: () => number,
   isTimeUp: () => boolean = () => false,
-): Promise<number> {
+): Promise<number | null> {
   let flushed = 0;
   for (let puts = 1; puts <= PUTS && !isTimeUp(); puts++) {
     const before = done();
@@ -62,7 +62,7 @@ export async function flushedShare(
     if (done() > before) flushed++;
     if (puts - flushed > MISSING_MAX) return flushed / puts;
   }
-  return 1;
+  return flushed === 0 ? null : 1;
 }
 
 function readStatistics(): string {

@@ -19,7 +19,7 @@ import { UNKNOWN_COMPILER } from "../../targets/go-etcd-version.ts";
 import { areSameBuilds, sameBuildText } from "../../targets/same-build.ts";
 import { Bench, type BenchBuild, type BenchOptions, type BenchResult, stopComparingIfInterrupted } from "./bench.ts";
 import { comparedPlan } from "./compared-plan.ts";
-import type { Build } from "./comparison.ts";
+import type { Build, SyncProbe } from "./comparison.ts";
 import { capacityPlan, comparedPhase, MEASURED_MS, sustainableRate } from "./load.ts";
 import type { CompareOptions, NamedTarget } from "./options.ts";
 import { runSafety, safetyResultOf, safetySubject } from "./safety.ts";
@@ -100,9 +100,9 @@ export async function qualifyBuild(
     `${name} is ${labelWithOrigin(runtime.label, runtime.identity)}: measuring its capacity and checking that it syncs`,
   );
   const solo = await runAlone(folder, candidate, { ...capacityPlan(plan, phase, durationMs), seed }, status, options);
-  const { flushed, capacityPerSecond } = solo;
+  const { syncs, capacityPerSecond } = solo;
   const build = { ...untestedBuild(candidate), capacityPerSecond };
-  const cause = unsynced(flushed);
+  const cause = unsynced(syncs);
   const probed: Evidence[] = [
     ...(cause === null
       ? []
@@ -114,7 +114,7 @@ export async function qualifyBuild(
   probed.push(...(fitted?.evidence ?? []));
   const violation = cause ?? probed.find(({ kind }) => kind === "violation")?.summary;
   const broken = violation === undefined ? {} : ({ verdict: "broken", headline: violation } as const);
-  const unqualified = { build: { ...build, promises: { ...build.promises, ...broken, flushed } }, evidence: probed };
+  const unqualified = { build: { ...build, promises: { ...build.promises, ...broken, ...syncs } }, evidence: probed };
   if (fitted === null || !allowsSafetyRun(probed)) return unqualified;
   const { safety } = fitted;
   progress.log(`${name}: safety run (${safety.name}), to check its consistency`);
@@ -136,7 +136,7 @@ export async function qualifyBuild(
   if (ended === null) return unqualified;
   const { verdict, evidence } = ended;
   if (verdict.outcome.status !== "FAIL" && violation === undefined) stopComparingIfInterrupted(options);
-  const result = safetyResultOf(verdict, flushed);
+  const result = safetyResultOf(verdict, syncs);
   const promises: Build["promises"] = violation === undefined ? result : { ...result, verdict: "broken" };
   return { build: { ...build, promises }, evidence: [...evidence, ...probed] };
 }
@@ -148,14 +148,14 @@ export async function runAlone(
   plan: Plan,
   status: (state: string) => void,
   options: BenchOptions,
-): Promise<BenchResult & { readonly flushed: number | null }> {
+): Promise<BenchResult & { readonly syncs: SyncProbe }> {
   const bench = new Bench(folder, build, plan, options);
-  const flushed = await withCluster(bench, options.interruption, async (subject) => {
-    const share = await syncsOf(subject.cluster, folder, bench.plan);
+  const syncs = await withCluster(bench, options.interruption, async (subject) => {
+    const probe = await syncsOf(subject.cluster, folder, bench.plan);
     await bench.load(subject, status);
-    return share;
+    return probe;
   });
-  return { ...(await bench.evaluate(folder)), flushed };
+  return { ...(await bench.evaluate(folder)), syncs };
 }
 
 /** Reports the guarantees that A declares and B's target file does not. */

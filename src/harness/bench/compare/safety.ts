@@ -8,7 +8,7 @@ import { knownBugLines } from "../../report/run/verdict-head.ts";
 import type { Progress } from "../../run/hooks.ts";
 import type { RunResult } from "../../run/options.ts";
 import { resultOf, Series, type SeriesContext } from "../../run/series/series.ts";
-import type { SafetyResult } from "./comparison.ts";
+import type { SafetyResult, SyncProbe } from "./comparison.ts";
 
 /**
  * The maximum number of safety runs per build. An inconclusive one, whose fault had no effect for example, is repeated
@@ -59,8 +59,8 @@ function mayRepeat({ outcome, silentPhases = [] }: Verdict): boolean {
 }
 
 /** The safety run's result as comparison.json records it. */
-export function safetyResultOf({ outcome, headline, run }: Verdict, flushed: number | null): SafetyResult {
+export function safetyResultOf({ outcome, headline, run }: Verdict, syncs: SyncProbe): SafetyResult {
   const isBroken = outcome.reasons.some(({ kind }) => kind === "violation");
   const verdict = outcome.status === "PASS" ? "kept" : isBroken ? "broken" : "unknown";
-  return { run, flushed, headline, verdict };
+  return { run, ...syncs, headline, verdict };
 }

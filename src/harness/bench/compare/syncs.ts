@@ -1,29 +1,38 @@
-/** The sync probe: whether a cluster flushes its disk before it acknowledges a put. */
+/** The sync probe: whether a cluster syncs to disk before it acknowledges a put. */
 
 import { Prng } from "../../../base/prng.ts";
 import type { EtcdClient } from "../../../client/client.ts";
 import { compare, op } from "../../../client/txn.ts";
 import { clientOf } from "../../cluster/client.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
+import type { Evidence, Outcome } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import { loadDurationMs } from "../../model/plan.ts";
 import { offers } from "../../model/store-traits.ts";
 import { hasDataOnDiskOf } from "../../run/launch/data-disk.ts";
+import type { SyncProbe } from "./comparison.ts";
 import { countsFlushes, flushedShare, flushesDone } from "./flushes.ts";
+import { type Scrapes, syncedShare } from "./wal-syncs.ts";
+
+const SCRAPE_TIMEOUT_MS = 5000;
+const DURABILITY = "durability";
+
+export const UNPROBED: SyncProbe = { flushed: null };
 
 /**
- * The share of sequential puts during which a disk was flushed, on the cluster that was launched in `folder`. Returns
- * null unless its data is on that folder's disk and that disk counts flushes. Also returns null if a put fails: the
- * load that follows reports errors with their rate.
+ * Probes the cluster that was launched in `folder`. If its data is on that folder's disk and that disk counts flushes,
+ * those decide, and otherwise the members' own counts do. The result is unknown if a put fails: the load that follows
+ * reports errors with their rate.
  */
 export async function syncsOf(
   cluster: Cluster,
   folder: string,
   plan: Plan,
   withinMs: number = loadDurationMs(plan),
-): Promise<number | null> {
+): Promise<SyncProbe> {
   const [member] = cluster.members;
-  if (member === undefined || !hasDataOnDiskOf(folder, cluster, plan) || !countsFlushes(folder)) return null;
+  if (member === undefined) return UNPROBED;
+  const seesFlushes = hasDataOnDiskOf(folder, cluster, plan) && countsFlushes(folder);
   // A slow server gets fewer puts.
   const untilMs = performance.now() + withinMs;
   const client = clientOf([member.directClientEndpoint], {
@@ -33,12 +42,16 @@ export async function syncsOf(
     user: cluster.logins?.operator,
     timeoutMs: plan.clients.deadlineMs,
   });
+  const put = writerOf(client.kv, plan);
+  const isTimeUp = (): boolean => performance.now() > untilMs;
+  const scrape = (): Promise<Scrapes> =>
+    Promise.all(cluster.members.map(({ name }) => cluster.scrape(name, SCRAPE_TIMEOUT_MS)));
   try {
-    return await flushedShare(
-      writerOf(client.kv, plan),
-      () => flushesDone() ?? 0,
-      () => performance.now() > untilMs,
-    ).catch(() => null);
+    const probe = seesFlushes
+      ? flushedShare(put, () => flushesDone() ?? 0, isTimeUp)
+      : syncedShare(put, scrape, isTimeUp);
+    const flushed = await probe.catch(() => null);
+    return { flushed, ...(flushed !== null && !seesFlushes && { isOwnCount: true }) };
   } finally {
     client.close();
   }
@@ -74,8 +87,26 @@ function probeKey(prefix: string): string {
 }
 
 /** Describes the violation if a server acknowledged unsynced puts. Returns null if there is no sign of that. */
-export function unsynced(flushed: number | null): string | null {
+export function unsynced({ flushed, isOwnCount }: SyncProbe): string | null {
   if (flushed === null || flushed === 1) return null;
+  const lack = isOwnCount ? "its own metrics count no WAL sync" : "no disk was flushed";
   const percent = Math.floor(flushed * 100);
-  return `acknowledges puts before they are synced: with one put at a time, no disk was flushed for ${100 - percent} % of them`;
+  return `acknowledges puts before they are synced: with one put at a time, ${lack} for ${100 - percent} % of them`;
+}
+
+/** Says what is missing if no flush of a disk has shown that the build under test, `name`, syncs. */
+export function durabilityEvidence({ flushed, isOwnCount }: SyncProbe, name: string): readonly Evidence[] {
+  const warning = { subject: DURABILITY, kind: "warning" } as const;
+  if (flushed === null) {
+    const summary = `Durability was not verified: neither the disk's count of flushes nor a count of WAL syncs in its /metrics showed that ${name} syncs its writes`;
+    return [{ ...warning, summary }];
+  }
+  const summary = `The disk counts no flushes, so only its own count of WAL syncs shows that ${name} syncs its writes`;
+  return isOwnCount && flushed === 1 ? [{ ...warning, summary, isRemark: true }] : [];
+}
+
+/** The end of the headline of a pass. A build that does not sync is faster, so the verdict itself must say this. */
+export function durabilityProviso({ notes }: Outcome): string {
+  const isUnverified = notes.some(({ subject, isRemark }) => subject === DURABILITY && !isRemark);
+  return isUnverified ? "; durability was not verified" : "";
 }

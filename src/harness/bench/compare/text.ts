@@ -47,9 +47,10 @@ export function valuesText({ a, b, unit }: Change): readonly [string, string] {
   return [formatMetric({ value: a, unit }), formatMetric({ value: b, unit })];
 }
 
-export function syncText({ promises: { flushed } }: Build): string {
+export function syncText({ promises: { flushed, isOwnCount } }: Build): string {
   if (flushed === null) return "not measured";
-  return flushed === 1 ? "a flush for every put" : `a flush for ${Math.floor(flushed * 100)} % of the puts`;
+  const puts = flushed === 1 ? "every put" : `${Math.floor(flushed * 100)} % of the puts`;
+  return isOwnCount ? `a WAL sync for ${puts}, by its own count` : `a flush for ${puts}`;
 }
 
 /** The caveats that any pair has for these metrics. Their details count such pairs. */

@@ -20,6 +20,7 @@ import {
   type ResolvedBuild,
   untestedBuild,
 } from "../compare/qualify.ts";
+import { durabilityEvidence } from "../compare/syncs.ts";
 import { namesOf } from "../compare/text.ts";
 import { findCostBuild } from "./builds.ts";
 import type { CostPairRequest } from "./clusters.ts";
@@ -135,6 +136,7 @@ class CostRunner {
       const end = await series.run(label, ({ status }) => runCostPair({ ...request, status }, this.#options));
       if (end.error === null) {
         this.#samples.push(end.result);
+        if (request.probesSyncs) this.#evidence.push(...durabilityEvidence(end.result.syncs.b, this.#names.b));
         continue;
       }
       if (step === 0 && series.isInterrupted) rmSync(this.#folder, { recursive: true, force: true });
@@ -165,6 +167,6 @@ class CostRunner {
     const problems = this.#samples.flatMap((sample) => sample.problems);
     const violation = problems.find((one) => one.side === side && one.evidence.kind === "violation")?.evidence;
     const broken = violation && ({ verdict: "broken", headline: violation.summary } as const);
-    return { ...build, promises: { ...build.promises, ...broken, flushed: this.#samples[0]?.flushed[side] ?? null } };
+    return { ...build, promises: { ...build.promises, ...broken, ...this.#samples[0]?.syncs[side] } };
   }
 }

@@ -19,6 +19,7 @@ import { WAIVER_LIMITS, waive } from "../../policy/waivers.ts";
 import { pairedHeadline } from "../../report/text/paired-headline.ts";
 import { LARGE } from "../compare/changes.ts";
 import type { Comparison, Limit, Pair } from "../compare/comparison.ts";
+import { durabilityProviso } from "../compare/syncs.ts";
 import { workOf } from "./cases/catalogue.ts";
 import type { CostPair } from "./pair.ts";
 import { caseSubject } from "./problems.ts";
@@ -124,7 +125,7 @@ export function concludeCosts(
   const ifPassed = `No regression in ${b} against ${a}: ${plural(measured.size, "case is within its limits", "cases are within their limits")}`;
   const headline =
     decisive === undefined
-      ? headlineOf(outcome, ifPassed)
+      ? headlineOf(outcome, ifPassed + durabilityProviso(outcome))
       : pairedHeadline(costRecord(decisive), exceeded.map(costRecord), [a, b]);
   return { judged, outcome, headline, exitCode: outcome.exitCode };
 }

@@ -7,8 +7,8 @@ import { isFileTarget } from "../../model/plan.ts";
 import type { ValueQualifier } from "../../model/qualifiers.ts";
 import type { WaitMeter } from "../../run/observe/wait-meter.ts";
 import type { Bench, BenchBuild, BenchOptions } from "../compare/bench.ts";
-import type { Pair } from "../compare/comparison.ts";
-import { syncsOf } from "../compare/syncs.ts";
+import type { Pair, SyncProbe } from "../compare/comparison.ts";
+import { syncsOf, UNPROBED } from "../compare/syncs.ts";
 import { hostLimitText, nowNs, waitMeterOf } from "../stalls.ts";
 import { measuresDefinedDifferently } from "./builds.ts";
 import { measuresOfCase, whyLacking, workOf } from "./cases/catalogue.ts";
@@ -37,8 +37,7 @@ export interface CostPair {
   readonly lacked: Both<ReadonlySet<CostMeasureName>>;
   /** The measures that were left out because the builds define them differently. Default: none. */
   readonly incomparable?: readonly CostMeasureName[];
-  /** The results of the sync probe, as in `SafetyResult`. */
-  readonly flushed: Both<number | null>;
+  readonly syncs: Both<SyncProbe>;
 }
 
 interface ProbedPairRequest extends CostPairRequest {
@@ -66,7 +65,7 @@ class PairRunner {
   readonly #lacked: Both<Set<CostMeasureName>> = { a: new Set(), b: new Set() };
   #incomparable: readonly CostMeasureName[] = [];
   #keepalives: Both<KeepaliveHandling> = { a: "responds", b: "responds" };
-  #flushed: CostPair["flushed"] = { a: null, b: null };
+  #syncs: CostPair["syncs"] = { a: UNPROBED, b: UNPROBED };
   #waits: WaitMeter | null = null;
   #hasEnded = false;
 
@@ -94,7 +93,7 @@ class PairRunner {
       refused: this.#refused,
       lacked: this.#lacked,
       incomparable: this.#incomparable,
-      flushed: this.#flushed,
+      syncs: this.#syncs,
     };
   }
 
@@ -133,10 +132,10 @@ class PairRunner {
 
   /** The disk counts the flushes of all processes, so the builds are probed one at a time. */
   async #probeSyncs(sides: Both<CostSide>, benches: Both<Bench>): Promise<void> {
-    this.#flushed = await inTurn("a", (side) =>
+    this.#syncs = await inTurn("a", (side) =>
       syncsOf(sides[side].store.cluster, benches[side].folder, benches[side].plan, SYNC_PROBE_MS),
     );
-    this.#problems.push(...syncProblems(this.#flushed));
+    this.#problems.push(...syncProblems(this.#syncs));
     this.#hasEnded = this.#problems.some(({ evidence }) => isFailure(evidence.kind));
   }
 

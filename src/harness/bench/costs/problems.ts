@@ -4,6 +4,7 @@ import { isUnimplemented } from "../../cluster/unimplemented.ts";
 import type { CostCase } from "../../model/costs.ts";
 import { classifyError, type ErrorClass } from "../../model/etcd-errors.ts";
 import type { Classification, Evidence } from "../../model/outcome.ts";
+import type { SyncProbe } from "../compare/comparison.ts";
 import { unsynced } from "../compare/syncs.ts";
 import { StreamSilence } from "./connection.ts";
 import { type Both, SIDES, type Side, type StoreError } from "./sides.ts";
@@ -48,10 +49,10 @@ export function caseSubject({ name }: Pick<CostCase, "name">): string {
 }
 
 /** B must not save time by skipping syncs. If A skips them too, as kine does by default, that is no regression. */
-export function syncProblems(flushed: Both<number | null>): readonly Problem[] {
-  const kind = unsynced(flushed.a) === null ? "violation" : "warning";
+export function syncProblems(syncs: Both<SyncProbe>): readonly Problem[] {
+  const kind = unsynced(syncs.a) === null ? "violation" : "warning";
   return SIDES.flatMap((side) => {
-    const cause = unsynced(flushed[side]);
+    const cause = unsynced(syncs[side]);
     return cause === null ? [] : { side, evidence: { subject: "syncs", kind, summary: `the store ${cause}` } };
   });
 }

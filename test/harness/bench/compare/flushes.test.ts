@@ -23,9 +23,25 @@ async function putsWith(flushes: number, others: number): Promise<number> {
 
 test("a server that does not sync is detected even while other processes flush the disk", async () => {
   assert.equal(await putsWith(1, 7), 1);
-  assert.equal(unsynced(1), null);
+  assert.equal(unsynced({ flushed: 1 }), null);
   const withoutSyncs = await putsWith(0, 2);
   assert.ok(withoutSyncs < 1, String(withoutSyncs));
-  assert.match(unsynced(withoutSyncs) ?? "", /^acknowledges puts before they are synced: .* for \d+ % of them$/);
-  assert.equal(unsynced(null), null);
+  assert.match(
+    unsynced({ flushed: withoutSyncs }) ?? "",
+    /^acknowledges puts before they are synced: .* for \d+ % of them$/,
+  );
+  assert.equal(unsynced({ flushed: null }), null);
+});
+
+test("a probe whose time is up before any flush has shown nothing", async () => {
+  let puts = 0;
+  const put = async (): Promise<void> => void puts++;
+  assert.equal(
+    await flushedShare(
+      put,
+      () => 0,
+      () => puts === 2,
+    ),
+    null,
+  );
 });

@@ -3,17 +3,18 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { compare } from "../../../../src/client/txn.ts";
-import { syncsOf, writerOf } from "../../../../src/harness/bench/compare/syncs.ts";
+import { writerOf } from "../../../../src/harness/bench/compare/syncs.ts";
 import type { Cluster } from "../../../../src/harness/cluster/cluster.ts";
 import type { StoreTraits } from "../../../../src/harness/model/store-traits.ts";
+import { hasDataOnDiskOf } from "../../../../src/harness/run/launch/data-disk.ts";
 import { loadPlanFile } from "../../../../src/harness/run/plan-file.ts";
 import { isVolumeOnDeviceOf } from "../../../../src/harness/runtimes/docker/storage.ts";
 import type { TxnRequest } from "../../../../src/proto/gen/etcdserverpb.ts";
 
-test("containers on another machine are not probed", async () => {
+test("containers on another machine are not probed through this host's disk", async () => {
   const { plan } = await loadPlanFile("steady", { runtime: "docker" });
   const cluster = { members: [{ name: "n1" }], launched: { memberPids: [] } } as unknown as Cluster;
-  assert.equal(await syncsOf(cluster, "/never/opened", plan), null);
+  assert.equal(hasDataOnDiskOf("/never/opened", cluster, plan), false);
 });
 
 test("only the device of the data volume counts", { skip: process.platform !== "linux" && "needs Linux" }, () => {

@@ -40,7 +40,8 @@ for (const [title, errors, changes, expected] of ROWS)
   });
 
 test("a build that skips syncs fails, unless the baseline is known to skip them too", () => {
-  const found = (a, b) => syncProblems({ a, b }).map(({ side, evidence }) => `${side} ${evidence.kind}`);
+  const found = (a, b) =>
+    syncProblems({ a: { flushed: a }, b: { flushed: b } }).map(({ side, evidence }) => `${side} ${evidence.kind}`);
   assert.deepEqual(found(1, 1), []);
   assert.deepEqual(found(1, 0), ["b violation"]);
   assert.deepEqual(found(null, 0), ["b violation"]);
