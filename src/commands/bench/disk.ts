@@ -72,6 +72,5 @@ function answerOf({ outcome, directory }: DiskResult): Pick<ResultDocument, "hea
       headline: `Cannot tell whether the ${disk} is fast enough for etcd: too few samples for a p99`,
       next: [{ text: `Raise \`--budget\` until each test has ${formatCount(samplesNeeded("p99"))} operations.` }],
     };
-  const proviso = outcome.notes.some(({ kind }) => kind === "warning") ? ", but see the warning" : "";
-  return { headline: headlineOf(outcome, `The ${disk} is fast enough for etcd${proviso}`) };
+  return { headline: headlineOf(outcome, `The ${disk} is fast enough for etcd`) };
 }

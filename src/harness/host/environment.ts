@@ -48,7 +48,7 @@ export function withOwnNode(
 
 /** Whether a file system of this type keeps its data only in memory. */
 export function isInMemory(filesystem: string): boolean {
-  return filesystem === "tmpfs" || filesystem === "ramfs";
+  return ["tmpfs", "ramfs", "devtmpfs", "rootfs", "hugetlbfs", "mfs"].includes(filesystem);
 }
 
 export function storageEnvironment(filesystem: string, fsyncP99Ns: number | null): StorageEnvironment {

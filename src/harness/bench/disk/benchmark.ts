@@ -69,7 +69,7 @@ export async function benchmarkDisk(directory: string, budgetMs: number, context
   const evidence = [
     ...interruptEvidence("bench", context.interruption.by),
     ...tests.map(evidenceOfTest),
-    ...memoryWarnings(directory, filesystem),
+    ...memoryEvidence(directory, filesystem),
   ];
   const expected = DISK_TESTS.map(({ name }) => name);
   return { outcome: decideOutcome(expected, evidence), directory, filesystem, tests, writtenBytes };
@@ -96,10 +96,11 @@ export async function timeOperations(
   return tookNs;
 }
 
-function memoryWarnings(directory: string, filesystem: string): readonly Evidence[] {
+function memoryEvidence(directory: string, filesystem: string): readonly Evidence[] {
   if (!isInMemory(filesystem)) return [];
-  const summary = `${directory} is on ${filesystem}, a file system in memory: syncs cost nothing, and a reboot loses the data`;
-  return [{ subject: "file system", kind: "warning", summary }];
+  const summary = `No disk was tested: ${directory} is on ${filesystem}, a file system in memory, where syncs cost nothing and a reboot loses the data`;
+  const advice = "Pass a directory on the disk that will hold etcd's data.";
+  return [{ subject: "file system", kind: "inconclusive", cause: "nothing-to-check", summary, advice }];
 }
 
 /** A file with blocking calls, whose timing includes no wait for Node's thread pool. */

@@ -15,12 +15,12 @@ function folderIn(t: TestContext, parent: string): string {
   return folder;
 }
 
-test("tmpfs gets a warning, and only the benchmark's own files are removed", async (t) => {
+test("tmpfs is inconclusive, and only the benchmark's own files are removed", async (t) => {
   if (!existsSync("/dev/shm") || filesystemOf("/dev/shm") !== "tmpfs") return t.skip("/dev/shm is not a tmpfs");
   const folder = folderIn(t, "/dev/shm");
   const { outcome, tests, writtenBytes } = await benchmarkDisk(folder, 60_000, new FakeContext());
-  assert.deepEqual([outcome.status, ...tests.map(({ latency }) => latency.count)], ["PASS", 10_000, 1000]);
-  assert.match(outcome.notes[0]?.summary ?? "", /is on tmpfs, a file system in memory/);
+  assert.deepEqual([outcome.status, ...tests.map(({ latency }) => latency.count)], ["INCONCLUSIVE", 10_000, 1000]);
+  assert.match(outcome.reasons[0]?.summary ?? "", /^No disk was tested: .* is on tmpfs, a file system in memory/);
   assert.ok(writtenBytes > 100e6 && writtenBytes <= 102e6);
   assert.deepEqual(readdirSync(folder), ["mine"]);
 });
