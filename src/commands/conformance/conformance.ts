@@ -45,7 +45,7 @@ const OPTIONS = {
   extraSeed: seedOption("with --differential: repeat the comparison with the requests of this second seed"),
   profile: choice(
     "<profile>",
-    "the part of etcd's API that decides the exit code: all of it, or only what Kubernetes uses (default: the target's profile)",
+    "the part of etcd's API that decides the exit code: all of it, or only what Kubernetes uses (default: the target's profile). With kubernetes and without --against, only the answer \"safe under Kubernetes: yes\" passes",
     ["etcd", "kubernetes"],
   ),
   only: repeatable(

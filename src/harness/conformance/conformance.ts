@@ -14,6 +14,7 @@ import {
   failuresIn,
   interruptEvidence,
   type Outcome,
+  statusOf,
 } from "../model/outcome.ts";
 import { isExternal, isFileTarget } from "../model/plan.ts";
 import { type Deviation, type Profile, traitsOf } from "../model/store-traits.ts";
@@ -38,6 +39,7 @@ import {
   evidenceOfRow,
   failedRows,
   failuresOfSetup,
+  noteOf,
   type ProfileVerdict,
   type RowResult,
   resultOf,
@@ -56,7 +58,7 @@ interface ConformanceOptions extends SubjectOptions {
   /** The rows to run, and those of a complete run. */
   readonly rows: readonly Row[];
   readonly complete: readonly Row[];
-  /** The profile that decides the outcome. Default: each target's own. */
+  /** The profile that decides the outcome, if the user has named one. Default: each target's own. */
   readonly profile?: Profile | undefined;
   /** How long each guarantee is tested under load. */
   readonly loadMs: number;
@@ -140,7 +142,10 @@ export async function testConformance(options: ConformanceOptions, context: Seri
     if (untested !== null) evidence.push(...evidenceOfFailure("--differential", untested));
     targets.push({ ...final, ...(differential && { differential }), ...(extraDifferential && { extraDifferential }) });
     evidence.push(...evidenceOfConcessions(target, options.against));
-    evidence.push(...evidenceOfTarget(final, options.targets.length > 1));
+    const ofTarget = evidenceOfTarget(final, options.targets.length > 1);
+    evidence.push(...ofTarget);
+    if (options.profile === "kubernetes" && options.against === undefined)
+      evidence.push(...evidenceOfAnswer(final, ofTarget));
     evidence.push(...differentials.flatMap((one) => evidenceOfDifferential(target.name, one, one !== differential)));
   }
   const expected = options.targets.map(({ name }) => name);
@@ -253,6 +258,31 @@ export function evidenceOfTarget(result: TargetConformance, isOneOfMany: boolean
     return own("inconclusive", "it lacks or fails every selected row, so nothing was shown to work");
   const hasKnownCrash = rows.some(({ exited }) => exited !== undefined);
   return own("pass", `no member was seen to crash${hasKnownCrash ? ", except through a known bug" : ""}`);
+}
+
+/**
+ * A user who names the profile `kubernetes` asks whether the store is safe under it. A known bug or a declaration
+ * excuses a row, but does not make the store safe. Adds nothing if `ofRows` already has the status of the answer.
+ */
+function evidenceOfAnswer(
+  { target, verdicts, rows }: TargetConformance,
+  ofRows: readonly Evidence[],
+): readonly Evidence[] {
+  const verdict = verdicts.find(({ profile }) => profile === "kubernetes");
+  assert(verdict !== undefined, "a target has a verdict on every profile", { target });
+  const statuses = ofRows.map(({ kind }) => statusOf(kind));
+  if (verdict.answer === "yes" || statuses.includes("FAIL")) return [];
+  const answer = { subject: answerSubject(target), summary: `${target}: ${verdict.summary}` };
+  const details = rows.filter(({ id }) => verdict.failed.includes(id)).map((row) => `${row.id}: ${noteOf(row)}`);
+  if (verdict.answer === "no") return [{ ...answer, kind: "threshold", details }];
+  if (statuses.includes("INCONCLUSIVE")) return [];
+  const advice =
+    "Test every row of the profile: leave none out with `--only` or `--skip`. A running cluster must be `--disposable` for that.";
+  return [{ ...answer, kind: "inconclusive", cause: "no-result", advice }];
+}
+
+export function answerSubject(target: string): string {
+  return `profile kubernetes on ${target}`;
 }
 
 function crashedIn(rows: readonly RowResult[]): readonly string[] {

@@ -2,7 +2,7 @@
 import { plural } from "../model/format.ts";
 import { type Evidence, harmOf, headlineOf, type Outcome, sourceName } from "../model/outcome.ts";
 import type { NextStep, ResultDocument } from "../report/document/result.ts";
-import { type ConformanceResult, differentialsOf } from "./conformance.ts";
+import { answerSubject, type ConformanceResult, differentialsOf } from "./conformance.ts";
 import { changesOf, changeText, DIFFERENTIAL_CHECK, differentialText, lastDetails } from "./differential/evidence.ts";
 import { rowsByHarm } from "./harm.ts";
 import { countsText } from "./matrix.ts";
@@ -21,7 +21,7 @@ export function conformanceHead(
   if (outcome.reasons[0] !== undefined && isDifference(outcome.reasons[0])) return headOfDifferences(result);
   const failing = targets.filter((target) => failedRows(target).length > 0);
   if (failing.length === 0 || outcome.reasons[0]?.source?.type !== "row")
-    return { headline: headlineOf(outcome, ""), ...stepsAfterDoubt(result) };
+    return { headline: headlineOf(outcome, ""), ...nextSteps(result) };
   const rows = rowsByHarm(failing.flatMap((one) => failedRows(one).map((row) => ({ ...row, target: one.target }))));
   const lines = rows.slice(0, ROWS_MAX).map((row) => {
     const what = `"${row.title}" (${row.id}) is ${statusText(stateOf(row))} on ${row.target}: ${detailOf(row)}`;
@@ -113,7 +113,10 @@ function headOfPass({ outcome, targets }: ConformanceResult): ReturnType<typeof 
   };
 }
 
-function stepsAfterDoubt({ outcome }: ConformanceResult): { readonly next?: readonly NextStep[] } {
-  if (outcome.reasons[0]?.source?.type !== "row") return {};
+function nextSteps({ outcome, targets }: ConformanceResult): { readonly next?: readonly NextStep[] } {
+  const [reason] = outcome.reasons;
+  if (reason?.kind === "threshold" && targets.some(({ target }) => reason.subject === answerSubject(target)))
+    return { next: [{ text: "Use a build that passes these rows. To accept them instead, leave out `--profile`." }] };
+  if (reason?.source?.type !== "row") return {};
   return { next: [{ text: "Remove what kept these rows from being tested, and run them again with `--only`." }] };
 }
