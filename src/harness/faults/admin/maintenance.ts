@@ -2,9 +2,11 @@
 import { createHash } from "node:crypto";
 import type { EtcdClient } from "../../../client/client.ts";
 import type { CallOptions } from "../../../client/retry.ts";
+import { isCompacted } from "../../model/etcd-errors.ts";
 import type { RevisionOptions } from "../../model/hashes.ts";
+import { declares } from "../../model/store-traits.ts";
 import type { FaultContext } from "../fault.ts";
-import { type Operator, TaskError } from "../members/operator.ts";
+import { BRIEFLY, type Operator, TaskError, UNUSED_KEY } from "../members/operator.ts";
 import { AdminSender } from "./sender.ts";
 
 const CALL_TIMEOUT_MS = 5000;
@@ -20,6 +22,7 @@ export class Maintenance {
   readonly #operator: Operator;
   readonly #sender: AdminSender;
   #hasCorruptBackup = false;
+  #hasRefusedHistory = false;
 
   constructor(context: FaultContext, operator: Operator) {
     this.#context = context;
@@ -43,6 +46,27 @@ export class Maintenance {
     };
     const mayBeSlow = this.#context.storeSettings?.mayCompactSlowly === true;
     return this.#sender.send(member, "Compact", call, { timeoutMs: CALL_TIMEOUT_MS, mayBeSlow });
+  }
+
+  /**
+   * Rejects if `member` still serves the history before `revision`, although it has acknowledged that compaction. Once
+   * a member has refused such a read, no more are sent.
+   */
+  async requireCompacted(member: string, revision: number): Promise<void> {
+    const { cluster } = this.#context;
+    // A read takes revision 0 for the newest.
+    if (this.#hasRefusedHistory || revision <= 1 || declares(cluster.builds.initial, "own-compaction")) return;
+    const request = { key: (cluster.keyPrefix ?? "") + UNUSED_KEY, revision: revision - 1 };
+    try {
+      await this.#operator.at(member).kv.range(request, BRIEFLY);
+    } catch (error) {
+      // Another fault may have kept the member from responding, which leaves its acknowledgement standing.
+      this.#hasRefusedHistory = isCompacted((error as Error).message);
+      return;
+    }
+    throw new TaskError(
+      `${member} acknowledged the compaction at revision ${revision}, but still serves the revision before it`,
+    );
   }
 
   /** The highest revision that a member reports; 0 if none responds. */

@@ -53,7 +53,8 @@ export const COMPACT_WATCH: BuiltInFault = instanceFault({
           const { kv } = operator.at(leader);
           await kv.put({ key: KEY });
           const { header } = await kv.deleteRange({ key: KEY });
-          await new Maintenance(store, operator).compact(leader, header?.revision ?? 0);
+          const maintenance = new Maintenance(store, operator);
+          await maintenance.requireCompacted(leader, await maintenance.compact(leader, header?.revision ?? 0));
           cluster.announceCompaction(instance, context.name);
         },
         verifyAtEnd: async () =>

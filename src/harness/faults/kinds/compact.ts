@@ -74,6 +74,7 @@ export const COMPACT: BuiltInFault<Compact> = {
     const task = { what: "compaction", everyMs, description, rotation: operator.rotation("quorum"), prepare };
     const effect = operator.repeating(task, async (member) => {
       compacted = await context.maintain(() => maintenance.compact(member, revision));
+      await maintenance.requireCompacted(member, compacted);
       await context.maintain(() => compareHashes(context, { skipsSilent: true }));
     });
     return { ...effect, consequence: MAINTENANCE };
