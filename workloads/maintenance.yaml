@@ -1,5 +1,6 @@
 # Watches a running cluster while another tool restarts its members one at a time. Pass --target endpoints=HOST:PORT,...
 # and a --duration that outlasts the maintenance. Let the run finish, because a run that you interrupt cannot pass.
+# Neither can a run in which no member restarts.
 #
 # The set of members must stay the same, and so must their addresses. A removed member counts as one that never came
 # back, and a new member at an old address fails the run with `changed member id`.
@@ -23,7 +24,7 @@ phases:
     duration: 5m
     mix: { get-linearizable: 2, get-serializable: 1, put: 2 }
 
-checks: [linearizable, serializable, watch, converged]
+checks: [linearizable, serializable, watch, converged, restarted]
 
 thresholds:
   # faultline does not know when a member is meant to be down, so any single request may fail.

@@ -16,6 +16,7 @@ import { LINEARIZABLE } from "./linearizable.ts";
 import { LISTS } from "./lists.ts";
 import { LOCK } from "./lock.ts";
 import { RECIPES } from "./recipes/recipes.ts";
+import { RESTARTED } from "./restarted.ts";
 import { RESTORED } from "./restore/restore.ts";
 import { SERIALIZABLE } from "./serializable.ts";
 import { V2_LINEARIZABLE } from "./v2.ts";
@@ -39,4 +40,4 @@ export const STORE_CHECKS: readonly CheckKind[] = [
 
 const APP_CHECKS: readonly CheckKind[] = [APP_EXCLUSION, APP_FAILOVER, APP_FENCING, APP_VIEW, APP_EXITS, APP_VERIFY];
 
-export const CHECK_KINDS: readonly CheckKind[] = [...STORE_CHECKS, ...APP_CHECKS];
+export const CHECK_KINDS: readonly CheckKind[] = [...STORE_CHECKS, RESTARTED, ...APP_CHECKS];

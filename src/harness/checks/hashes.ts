@@ -2,7 +2,15 @@
 
 import { Operations } from "../history/operations.ts";
 import { formatCount, plural } from "../model/format.ts";
-import { compactionOf, HASH_AUDIT_ENTRY, type HashAudit, hashesDiverge, isBlank, readHashes } from "../model/hashes.ts";
+import {
+  compactionOf,
+  HASH_AUDIT_ENTRY,
+  type HashAudit,
+  hashesDiverge,
+  ignoresLastWrite,
+  isBlank,
+  readHashes,
+} from "../model/hashes.ts";
 import { finalMembers } from "../model/membership.ts";
 import { firstMissing } from "../model/store-traits.ts";
 import { lacksWrites } from "../plan/checks.ts";
@@ -16,6 +24,8 @@ import { rowsWhere } from "./rows.ts";
 const AUDITS_MIN = 3;
 const BLANK =
   "Every member reported the hash 0, which says nothing about its data. If the store computes none, add maintenance.hash-kv to its `lacks`.";
+const CONSTANT =
+  "The hash is the same before and after the last write, so it says nothing about the members' data. If the store computes none, add maintenance.hash-kv to its `lacks`.";
 const ALONE = "There was no second member to compare the hash with.";
 
 /** What the check has seen so far. `complete` counts among `audits`. */
@@ -39,8 +49,10 @@ export const HASHES: CheckKind = {
   needsEvents: true,
   checksEpochs: true,
   async observe(cluster) {
-    const { members, text } = await readHashes(cluster);
-    return { members, text };
+    const { members, text, revision } = await readHashes(cluster);
+    const isCompared = revision !== undefined && Object.keys(members).length > 1;
+    const isConstant = isCompared && (await ignoresLastWrite(cluster, revision, members));
+    return { members, text, ...(isConstant && { isConstant }) };
   },
   check({ operations, events, header, custom = [] }, { epoch = WHOLE_HISTORY }) {
     const earlier = (epoch.carried ?? { writes: 0, readings: 0, audits: 0, complete: 0 }) as Counts;
@@ -82,6 +94,7 @@ export const HASHES: CheckKind = {
       return findings.result(HASHES, writes, "missing-data", `${unresponsive.join(", ")} did not report a hash.`);
     if (members.length > 1 && members.every((member) => isBlank(last.members[member] as string)))
       return findings.result(HASHES, writes, "missing-data", BLANK);
+    if (last.isConstant) return findings.result(HASHES, writes, "missing-data", CONSTANT);
     const comparisons = `${plural(audits, "comparison")} during the load`;
     if (audits >= AUDITS_MIN && complete === 0)
       return findings.result(HASHES, writes, "missing-data", `None of ${comparisons} got comparable hashes.`);

@@ -53,11 +53,12 @@ export interface CheckReport {
 interface ObservedMembers {
   revisions(): Promise<Readonly<Record<string, number | null>>>;
   servesUnauthenticated(): Promise<Readonly<Record<string, boolean | null>>>;
-  hashes(revision: number): Promise<Readonly<Record<string, string | null>>>;
+  /** If `only` is given, the other members are not asked. */
+  hashes(revision: number, only?: readonly string[]): Promise<Readonly<Record<string, string | null>>>;
 }
 
 /** Each member's response, and one sentence for the report. */
-type Observation = Pick<Extract<RunEvent, { kind: "observed" }>, "members" | "text">;
+type Observation = Pick<Extract<RunEvent, { kind: "observed" }>, "members" | "text" | "isConstant">;
 
 /** @internal */
 export interface AppEvidence {

@@ -239,7 +239,7 @@ function checkEvidence(result: CheckResult, harm: Harm | null): readonly Evidenc
 }
 
 function verdictEvidence(result: CheckResult): Evidence {
-  const { check, subject, verdict, summary, cause = "unrecorded" } = result;
+  const { check, subject, verdict, summary, advice, cause = "unrecorded" } = result;
   const topic = about("check", check);
   if (verdict === "valid") return { ...topic, kind: "pass", summary };
   if (verdict === "invalid") {
@@ -257,7 +257,7 @@ function verdictEvidence(result: CheckResult): Evidence {
   const doubt = { ...topic, summary: `${check}: ${summary}` };
   return cause === "store-failed"
     ? waive("failed-store", { ...doubt, kind: "violation" })
-    : { ...doubt, kind: "inconclusive", cause };
+    : { ...doubt, kind: "inconclusive", cause, ...(advice !== undefined && { advice }) };
 }
 
 /** A rule that is switched off finds no violations to count, so the declaration stands for them. */

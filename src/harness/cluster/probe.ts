@@ -10,6 +10,7 @@ import type { HashKVResponse, ResponseHeader, TxnRequest } from "../../proto/gen
 import { MemberHttp } from "../host/member-http.ts";
 import { type HttpGet, OwnMetrics } from "../host/own-metrics.ts";
 import { classifyError, isCompacted, isDenied } from "../model/etcd-errors.ts";
+import { NO_KEYS } from "../model/hashes.ts";
 import type { Profile } from "../model/store-traits.ts";
 import type { MemberStatus } from "../targets/target.ts";
 import { clientOf } from "./client.ts";
@@ -148,7 +149,7 @@ export class MemberProbe {
       const text = hash.toString(16).padStart(8, "0");
       if (compactRevision <= 0) return `${text}, never compacted`;
       // Without a key, Go etcd also hashes what its compaction has yet to remove, which differs between members.
-      return `${(await this.#isEmpty(revision)) ? "no keys" : text}, compacted at ${compactRevision}`;
+      return `${(await this.#isEmpty(revision)) ? NO_KEYS : text}, compacted at ${compactRevision}`;
     } catch {
       return null;
     }

@@ -130,6 +130,13 @@ export function isTimeout(reason: string): boolean {
   return classifyError(reason) === "timeout";
 }
 
+/**
+ * Whether the connection to the member was missing or broke. A request or watch that was only cancelled is not that.
+ */
+export function isDisconnection(reason: string): boolean {
+  return classifyError(reason) === "lost-connection" && !/^cancell?ed:|context canceled/.test(reason);
+}
+
 export function isBackpressure(reason: string): boolean {
   return classifyError(reason) === "backpressure";
 }

@@ -226,6 +226,8 @@ export type RunEvent = { readonly atNs: number } & (
       readonly members: Readonly<Record<string, string | null>>;
       /** A description of the observation, for display. */
       readonly text: string;
+      /** Set if a member's response was the same before the last write. Absent up to 0.9.0. */
+      readonly isConstant?: true;
     }
   /** A part of an audit, which began at `startNs`, has ended. Absent up to 0.4.0. */
   | { readonly kind: "audited"; readonly part: AuditPart; readonly startNs: number }

@@ -3,6 +3,9 @@
 /** Each member's HashKV result at one revision, as "HASH, COMPACTION"; null for a member that did not respond. */
 export type MemberHashes = Readonly<Record<string, string | null>>;
 
+/** Stands for the hash of a compacted store without a key. */
+export const NO_KEYS = "no keys";
+
 /** The name of the custom entry for a comparison during the load that showed no divergence. */
 export const HASH_AUDIT_ENTRY = "faultline/hash-audit";
 
@@ -28,7 +31,7 @@ export interface HashedMembers {
 export async function readHashes(
   cluster: HashedMembers,
   { onlyResponsive = false, ...options }: RevisionOptions & { readonly onlyResponsive?: boolean } = {},
-): Promise<{ members: MemberHashes; text: string; responsive: readonly string[] }> {
+): Promise<{ members: MemberHashes; text: string; responsive: readonly string[]; revision?: number }> {
   const revisions = await cluster.revisions(options);
   const responsive = Object.keys(revisions).filter((name) => revisions[name] !== null);
   if (responsive.length === 0)
@@ -36,7 +39,27 @@ export async function readHashes(
   const revision = Math.min(...responsive.map((name) => revisions[name] as number));
   const members = await cluster.hashes(revision, onlyResponsive ? responsive : undefined);
   const texts = Object.entries(members).map(([name, hash]) => `${name} ${hash ?? "no response"}`);
-  return { members, text: `hashes at revision ${revision}: ${texts.join("; ")}`, responsive };
+  return { members, text: `hashes at revision ${revision}: ${texts.join("; ")}`, responsive, revision };
+}
+
+/**
+ * Whether a member has the same hash one revision before `revision`, at which it has `hashes`. Every revision has a
+ * write, so such a hash does not depend on the data. False if the earlier revision has been compacted.
+ */
+export async function ignoresLastWrite(
+  cluster: HashedMembers,
+  revision: number,
+  hashes: MemberHashes,
+): Promise<boolean> {
+  const [member, hash] = Object.entries(hashes).find(([, one]) => one !== null && digestOf(one) !== NO_KEYS) ?? [];
+  // Revision 1 is the empty store's, and HashKV takes 0 for the newest revision.
+  if (member === undefined || revision <= 1) return false;
+  const earlier = (await cluster.hashes(revision - 1, [member]))[member] ?? null;
+  return earlier !== null && digestOf(earlier) === digestOf(hash as string);
+}
+
+function digestOf(hash: string): string {
+  return hash.split(", ")[0] as string;
 }
 
 /**

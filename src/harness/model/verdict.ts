@@ -145,6 +145,8 @@ export interface CheckResult {
    * them. Absent if there are none, and up to 0.7.0.
    */
   readonly undecided?: number;
+  /** For an inconclusive result: what to do about it, as Markdown, in place of the advice of its cause. */
+  readonly advice?: string;
   /** Sentences on what could not be checked, and why. */
   readonly unchecked?: readonly string[];
   /** Sentences on what is allowed but risky. They do not affect the verdict. */

@@ -16,6 +16,8 @@ export interface CheckSpec {
   whyNotApplicable?(plan: Plan): string | null;
   /** Whether the plan has no operations for this check. It is then not a default check, but may still be listed. */
   isIdle?(plan: Plan): boolean;
+  /** @internal The check expects something that the plan does not do, so it runs only if the plan lists it. */
+  readonly isOnRequest?: true;
 }
 
 interface Kinds {
@@ -28,7 +30,7 @@ export function defaultChecks(plan: Plan, kinds: Kinds): readonly string[] {
   if (plan.costs !== undefined) return [];
   const exercised = exercisedChecks(plan, kinds);
   const applies = (kind: CheckSpec): boolean =>
-    (kind.whyNotApplicable?.(plan) ?? null) === null && kind.isIdle?.(plan) !== true;
+    !kind.isOnRequest && (kind.whyNotApplicable?.(plan) ?? null) === null && kind.isIdle?.(plan) !== true;
   return kinds.checks.filter((kind) => exercised.includes(kind.name) || applies(kind)).map(({ name }) => name);
 }
 

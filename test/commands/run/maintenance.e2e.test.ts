@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { describe, type TestContext, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import type { ServerProcess } from "../../support/etcd-server.ts";
+import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import { Faultline, Workspace } from "../../support/faultline.ts";
 import { nightlyTest } from "../../support/nightly.ts";
 import { TcpLink } from "../../support/tcp-link.ts";
@@ -99,3 +99,29 @@ describe("maintenance by another tool", { concurrency: true }, () => {
     assert.match(stdout, /lost write/);
   });
 });
+
+test("a run in which no member restarts is inconclusive, even if its connections break", async (t) => {
+  const [clientPort = 0] = await freePorts(t, 1);
+  await startAll([new ServerProcess(t, { clientPort })]);
+  const link = await TcpLink.open(clientPort);
+  t.after(() => link.close());
+  const run = await watch(t, [`127.0.0.1:${link.port}`], "3s");
+  link.heal();
+  const { code, stdout, stderr } = await run.ended;
+  assert.equal(code, 3, stderr + stdout);
+  assert.match(stdout, /restarted: No member restarted during the run/);
+  assert.match(stdout, /Restart the members after the run has printed/);
+});
+
+for (const isCut of [true, false])
+  test(`without /metrics, a run ${isCut ? "passes with" : "is inconclusive without"} a lost connection`, async (t) => {
+    const [clientPort = 0, httpPort = 0, metricsPort = 0] = await freePorts(t, 3);
+    const flags = [`--listen-client-http-urls=http://127.0.0.1:${httpPort}`];
+    await startAll([new ServerProcess(t, { clientPort, metricsPort, flags })]);
+    const link = await TcpLink.open(clientPort);
+    t.after(() => link.close());
+    const run = await watch(t, [`127.0.0.1:${link.port}`], "3s");
+    if (isCut) link.heal();
+    const { code, stdout, stderr } = await run.ended;
+    assert.deepEqual([code, /No member restarted/.test(stdout)], isCut ? [0, false] : [3, true], stderr + stdout);
+  });

@@ -19,12 +19,17 @@ const OPTIONS = {
   },
 };
 
-/** The verdict and findings when the members report these hashes. */
-async function verdictOf(hashes: MemberHashes, records = put, earlier: readonly RunEvent[] = []): Promise<string> {
+/** The verdict and findings when the members report `hashes`, and `older` for the revision before. */
+async function verdictOf(
+  hashes: MemberHashes,
+  records = put,
+  earlier: readonly RunEvent[] = [],
+  older: MemberHashes = { n1: "older" },
+): Promise<string> {
   const members = {
     revisions: async () => ({ n1: 9, n2: 8, n3: null }),
     servesUnauthenticated: async () => ({}),
-    hashes: async () => hashes,
+    hashes: async (revision: number) => (revision === 8 ? hashes : older),
   };
   const observed = await HASHES.observe?.(members);
   assert.ok(observed !== undefined);
@@ -78,4 +83,15 @@ test("the hash 0 on every member shows no agreement", async () => {
   assert.equal(await verdictOf({ n1: blank, n2: blank }), "unknown");
   assert.equal(await verdictOf({ n1: small, n2: small }), "valid");
   assert.match(await verdictOf({ n1: blank, n2: small }), /^invalid/);
+});
+
+test("a hash that the last write has not changed shows no agreement", async () => {
+  const verdictAfter = (older: string | null, hash = "a, compacted at 3"): Promise<string> =>
+    verdictOf({ n1: hash, n2: hash }, put, [], { n1: older });
+  assert.equal(await verdictAfter("a, compacted at 3"), "unknown");
+  assert.equal(await verdictAfter("a, never compacted"), "unknown");
+  assert.equal(await verdictAfter("b, compacted at 3"), "valid");
+  // The revision before has been compacted.
+  assert.equal(await verdictAfter(null), "valid");
+  assert.equal(await verdictAfter("no keys, compacted at 3", "no keys, compacted at 3"), "valid");
 });

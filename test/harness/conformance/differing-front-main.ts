@@ -17,8 +17,11 @@ export type Quirk =
   | "lease-revisions"
   | "odd-errors"
   | "no-sorting"
+  | "no-pages"
   | "short-puts"
   | "lost-event"
+  | "constant-hash"
+  | "ignored-compaction"
   | "crash-under-load"
   | "crash-on-leases";
 
@@ -53,12 +56,18 @@ function withLaterHeader({ response }: ResponseOp): ResponseOp {
 
 const noLease = (): GrpcError => new GrpcError(StatusCode.UNKNOWN, "no such lease");
 const grpc = new GrpcServer({ trace: SILENT, clock: nodeClock });
-for (const method of [KV.DeleteRange, KV.Compact, Lease.LeaseRevoke, Maintenance.Status, Cluster.MemberList])
+for (const method of [KV.DeleteRange, Lease.LeaseRevoke, Maintenance.Status, Cluster.MemberList])
   grpc.unary(method, (request) => send(method, request));
+grpc.unary(KV.Compact, (request) =>
+  has("ignored-compaction") ? Promise.resolve({ header: null }) : send(KV.Compact, request),
+);
+if (has("constant-hash"))
+  grpc.unary(Maintenance.HashKV, async (request) => ({ ...(await send(Maintenance.HashKV, request)), hash: 7 }));
 grpc.unary(KV.Put, (request) =>
   send(KV.Put, has("short-puts") ? { ...request, value: request.value.subarray(0, 65_536) } : request),
 );
 grpc.unary(KV.Range, async (request) => {
+  if (has("no-pages") && request.limit > 1) throw new GrpcError(StatusCode.UNIMPLEMENTED, "no pages");
   if (has("no-sorting") && request.sortTarget > 0) throw new GrpcError(StatusCode.INVALID_ARGUMENT, "bad option");
   const response = await send(KV.Range, request);
   if (has("odd-errors") && Buffer.from(request.key).includes("range.missing") && response.count === 0)

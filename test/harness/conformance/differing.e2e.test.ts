@@ -21,7 +21,7 @@ function fileWith(content: object): string {
   return path;
 }
 
-function storeWith(quirks: readonly Quirk[], declarations: object = {}): string {
+function storeWith(quirks: readonly Quirk[], declarations: object = {}, fronts = 1): string {
   const server = [
     ...program("../../../src/etcd/main.js"),
     ...["--data-dir={data}", "--listen-peer-urls=http://{peer}"],
@@ -30,7 +30,7 @@ function storeWith(quirks: readonly Quirk[], declarations: object = {}): string 
   const front = [...program("differing-front-main.js"), "{client}", "{link.backend}", ...quirks];
   const roles = [
     { name: "backend", count: 1, command: server },
-    { name: "front", count: 1, command: front },
+    { name: "front", count: fronts, command: front },
   ];
   return fileWith({ name: "differing", roles, ...declarations });
 }
@@ -42,10 +42,10 @@ function planWith(name: string, checks: readonly string[]): string {
 
 const PLAN = planWith("watched", ["linearizable", "watch"]);
 
-async function run(target: string) {
+async function run(target: string, ...options: readonly string[]) {
   const out = join(place.folder, `run-${files++}`);
   const args = ["--target", target, "--seed", "1", "--out", out, "--markdown", `${out}.md`];
-  const { code, stdout, stderr } = await faultline("run", PLAN, ...args);
+  const { code, stdout, stderr } = await faultline("run", PLAN, ...args, ...options);
   const folder = join(out, readdirSync(out).find((name) => name.includes("watched")) ?? "");
   const page = readFileSync(join(folder, "report.html"), "utf8");
   return { code, text: unwrapped(stderr + stdout), folder, page, markdown: readFileSync(`${out}.md`, "utf8") };
@@ -133,4 +133,26 @@ nightlyTest("a call with one odd error may stay under lacks, with a warning", as
   const { code, stdout } = await conformance(target, "lease.grant,lease.time-to-live");
   equal(code, 0, stdout);
   match(unwrapped(stdout), /lacks: \[\].*the call works apart from one error/);
+});
+
+test("a hash that never changes, and a compaction that changes nothing, are no evidence", async () => {
+  const faults = "faults=[{ compact: { every: 200ms, keep: 1 }, phase: steady }]";
+  const store = storeWith(["constant-hash", "ignored-compaction"], {}, 2);
+  const { code, text } = await run(store, "--set", "checks=[hashes]", "--set", faults, "--verbose");
+  equal(code, 3, text);
+  match(text, /hashes: The hash is the same before and after the last write/);
+  match(text, /no compaction succeeded: \S+ acknowledged the compaction at revision \d+, but still serves/);
+});
+
+test("with --profile kubernetes, only the answer yes passes, unless there is a previous build", async () => {
+  const store = storeWith(["no-pages"], { lacks: ["range.limit"] });
+  const profile = ["--profile", "kubernetes"];
+  const unknown = await conformance(store, "range.key", ...profile);
+  equal(unknown.code, 3, unknown.stdout);
+  match(unknown.stdout, /^INCONCLUSIVE .* safe under Kubernetes: unknown/m);
+  const rows = "range.key,range.limit";
+  const no = await conformance(store, rows, ...profile);
+  equal(no.code, 1, no.stdout);
+  match(no.stdout, /^FAIL .* safe under Kubernetes: no, because range.limit is unsupported/m);
+  for (const args of [[], [...profile, "--against", store]]) equal((await conformance(store, rows, ...args)).code, 0);
 });

@@ -74,7 +74,10 @@ function preloadedKeys(plan: Plan, phase: Phase): KeySpace {
 /** The checks that `whole` lists and that apply to its `part`, or else the default checks of that part. */
 function checksOf(part: Plan, whole: Plan, registry: Registry): Plan["checks"] {
   const isDefault = isDeepStrictEqual(whole.checks, defaultChecks(whole, registry));
-  const applicable = whole.checks.filter((name) => checkErrors({ ...part, checks: [name] }, registry).length === 0);
+  const applicable = whole.checks
+    // Nothing outside the plan acts on the clusters of a comparison.
+    .filter((name) => !registry.checks.some((kind) => kind.name === name && kind.isOnRequest))
+    .filter((name) => checkErrors({ ...part, checks: [name] }, registry).length === 0);
   return isDefault || applicable.length === 0 ? defaultChecks(part, registry) : applicable;
 }
 

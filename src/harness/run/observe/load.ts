@@ -11,6 +11,7 @@ import type { Applications } from "../../apps/cluster/applications.ts";
 import type { MeasuredApp } from "../../apps/metrics/summary.ts";
 import type { AppRecord } from "../../apps/model/checks.ts";
 import { AppObserver } from "../../apps/run/observer.ts";
+import { RESTARTED, restartsEvent } from "../../checks/restarted.ts";
 import type { Cluster, ClusterMember, LaunchedCluster, SpareMember } from "../../cluster/cluster.ts";
 import { initialMemberNames } from "../../cluster/cluster.ts";
 import { FaultController } from "../../faults/controller.ts";
@@ -202,7 +203,7 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
     const unsent = runs.reduce((sum, run) => sum + run.unsent, 0);
     const hostReadings = await host.finish(driver.workerStarvation);
     const saturated = saturatedPhases(plan.phases, runs);
-    return { driver, ...(await meter.stop()), ...hostReadings, ...ofApps, unsent, realTimeNs, saturated };
+    return { driver, ...(await readOut(context, meter)), ...hostReadings, ...ofApps, unsent, realTimeNs, saturated };
   } finally {
     clearInterval(display);
     watchingEnd.abort();
@@ -212,6 +213,13 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
     driver?.close();
     context.progress.end();
   }
+}
+
+/** Takes the last readings, and records the restarts that they show if the plan checks for them. */
+async function readOut({ plan, journal }: LoadContext, meter: ServerMeter): Promise<ServerReadings> {
+  const readings = await meter.stop();
+  if (plan.checks.includes(RESTARTED.name)) journal.record(restartsEvent(meter.restarts(), journal.nowNs()));
+  return readings;
 }
 
 function requestDumps({ cluster, journal, logs }: LoadContext, { recorder }: LoadDriver): void {

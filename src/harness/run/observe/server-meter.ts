@@ -52,6 +52,8 @@ interface Watched {
   scrapedNs: number;
   /** When the OS last reported on the member's process. Null if it did not at the last attempt. */
   usageNs: number | null;
+  /** Whether a reading has told one process of the member from another. */
+  isIdentified: boolean;
 }
 
 /** Samples from construction until `stop`: periodically, at each boundary of an interval, and after elections. */
@@ -133,6 +135,16 @@ export class ServerMeter {
     };
   }
 
+  /** Whether each member's process has been replaced; null if neither the OS nor its metrics identify that process. */
+  restarts(): Readonly<Record<string, boolean | null>> {
+    return Object.fromEntries(
+      [...this.#watched].map(([name, { track, isIdentified }]) => [
+        name,
+        isIdentified ? track.samples.restartsNs !== undefined : null,
+      ]),
+    );
+  }
+
   #addBoundary(pending: Promise<CpuReading>): void {
     const index = this.#boundaries.push(null) - 1;
     this.#boundariesRead = Promise.all([pending, this.#boundariesRead]).then(([reading]) => {
@@ -206,11 +218,12 @@ export class ServerMeter {
     const { cluster, nowNs } = this.#options;
     const usage = cluster.processUsage(member);
     this.#watch(member).usageNs = usage === null ? null : nowNs();
-    if (usage !== null) this.#addUsage(member, usage);
+    if (usage !== null) this.#addUsage(member, usage, true);
     return usage;
   }
 
-  #addUsage(member: string, usage: ProcessUsage): void {
+  #addUsage(member: string, usage: ProcessUsage, identifies: boolean): void {
+    this.#watch(member).isIdentified ||= identifies;
     const atNs = this.#options.nowNs();
     const bytes = usage.residentBytes;
     const peaks = getOrAdd(this.#peaks, this.#boundaries.length, () => new Map());
@@ -242,14 +255,24 @@ export class ServerMeter {
     watched.track.addScrape(nowNs(), scrape);
     const { startedSeconds, cpuSeconds, residentBytes } = scrape;
     if (!hasOs && cpuSeconds !== undefined && residentBytes !== undefined)
-      this.#addUsage(member, { process: `started at ${startedSeconds}`, cpuSeconds, residentBytes });
+      this.#addUsage(
+        member,
+        { process: `started at ${startedSeconds}`, cpuSeconds, residentBytes },
+        startedSeconds !== undefined,
+      );
     return scrape;
   }
 
   #watch(member: string): Watched {
     let watched = this.#watched.get(member);
     if (watched === undefined) {
-      watched = { track: new ServerTrack(member), scrapesInFlight: 0, scrapedNs: -Infinity, usageNs: null };
+      watched = {
+        track: new ServerTrack(member),
+        scrapesInFlight: 0,
+        scrapedNs: -Infinity,
+        usageNs: null,
+        isIdentified: false,
+      };
       this.#watched.set(member, watched);
     }
     return watched;

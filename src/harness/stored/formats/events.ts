@@ -132,7 +132,13 @@ export const EVENT: Format<StoredEvent> = format(
       isDefault: z.boolean(),
       cause: z.literal("missing-call").optional(),
     }),
-    event.extend({ kind: z.literal("observed"), check: text, members: z.record(text, text.nullable()), text }),
+    event.extend({
+      kind: z.literal("observed"),
+      check: text,
+      members: z.record(text, text.nullable()),
+      text,
+      isConstant: z.literal(true).optional(),
+    }),
     event.extend({
       kind: z.literal("preloaded"),
       startNs: z.number(),

@@ -74,6 +74,7 @@ const check = z.object({
   judged: number.optional(),
   notExercised: texts.optional(),
   undecided: number.optional(),
+  advice: text.optional(),
   unchecked: texts.optional(),
   warnings: texts.optional(),
   waived: z.object({ by: z.enum(WAIVER_NAMES), count: number, summary: text }).optional(),
