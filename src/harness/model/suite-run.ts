@@ -64,6 +64,16 @@ export interface HistoryGate {
   readonly thresholds: readonly BaselineThreshold[];
   /** Whether a renamed entry of `plans` continues its series. Absent up to 0.7.0, where a rename ended the series. */
   readonly followsRenames?: true;
+  /** The user's thresholds and metrics for the whole suite. Absent if there are none, and up to 0.9.0. */
+  readonly expected?: readonly ExpectedResult[];
+}
+
+/** A threshold or a metric that at least one entry of a suite run must decide, in any of its shards. */
+export interface ExpectedResult {
+  /** For example "threshold put.run.p99 < 1s". */
+  readonly subject: string;
+  /** The entries that can decide it. `metric` is the name under which an entry must have measured a metric. */
+  readonly entries: readonly { readonly plan: string; readonly target: string; readonly metric?: string | undefined }[];
 }
 
 /** An accepted regression: from `since` on, the matching metrics have a new baseline. An absent field matches all. */

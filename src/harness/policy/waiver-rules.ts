@@ -328,6 +328,7 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
     limits: [
       "If the entry does run, its result counts like that of any other entry.",
       "Each target needs at least one entry that is not optional.",
+      "Each threshold and metric that you have set for the whole suite needs another entry that decides it.",
       "With `--against`, a comparison that has `skipWithoutAgainst` is skipped only under a smaller `--budget`.",
     ],
   },
@@ -341,13 +342,14 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
   "unfit-entry": {
     condition: "A suite skipped an entry because the target cannot run it, in one of these cases:",
     cases: [
-      "The suite fitted the plan to a target file, and that removed all of the plan's faults, or the workload that the plan tests.",
+      "A built-in suite fitted the plan to a target file, and that removed all of the plan's faults, or the workload that the plan tests.",
       "The entry has `skipIfUnsupported`, and the build does not support one of the plan's faults.",
       "The suite has `fitSettings`, the entry is an upgrade, and the target is a target file whose store runs in containers.",
       "The entry is a plan under the suite's key `bugs`, and faultline refused to run it, for example because a fault needs privileges.",
     ],
     limits: [
       "The suite can pass, but its summary does not count the skipped entry among the entries that passed.",
+      "Each threshold and metric that you have set for the whole suite needs another entry that decides it.",
       "If the suite skips more than half of a target's entries, the suite run is INCONCLUSIVE (`mostly-skipped`).",
     ],
   },

@@ -38,6 +38,8 @@ export interface CommonSpec {
   readonly thresholds: readonly string[];
   /** The names of the metrics that the history tracks. */
   readonly metrics: readonly string[];
+  /** Those of `thresholds` and `metrics` that it has only from the whole suite, which another entry may decide. */
+  readonly inherited?: readonly string[];
   /** Whether it runs only in the time that the other entries leave. If it runs, its result counts like any other. */
   readonly isOptional?: true;
   /** Whether it runs after the required entries even if the budget is spent, because `--against` has asked for it. */
@@ -120,6 +122,10 @@ export interface TargetFit {
   readonly changes: readonly PlanChange[];
   /** Why the entry is skipped: the target supports nothing of what it tests. */
   readonly whyUnfit?: string;
+  /** Set if the user has listed the entry, and has not agreed that it is skipped for `whyUnfit`. It cannot pass. */
+  readonly isLost?: true;
+  /** The `changes` that take away what the user asked to have judged, without consent. With any, it cannot pass. */
+  readonly lostRequests?: readonly PlanChange[];
   readonly failoverDemand?: FailoverDemand | undefined;
   /** How much longer a run takes because its plan was lengthened for a declared recovery time. Default: 0. */
   readonly stretchMs?: number;
@@ -157,7 +163,10 @@ export type ListedEntry<Spec extends EntrySpec = EntrySpec> = Spec & {
 
 /** What a run needs to know of its entry. Unlike a registry, it can be sent to another process. */
 export type PortableEntry<Spec extends EntrySpec = EntrySpec> = Spec &
-  Pick<FitOnTarget, "target" | "plan" | "fingerprint" | "whyUnfit" | "failoverDemand" | "stretchMs"> & {
+  Pick<
+    FitOnTarget,
+    "target" | "plan" | "fingerprint" | "whyUnfit" | "isLost" | "lostRequests" | "failoverDemand" | "stretchMs"
+  > & {
     /** What was removed or replaced for this target. Absent if the entry runs as it is written. */
     readonly changes?: readonly PlanChange[];
     /** Set if the entry may differ between its targets, which are then listed and hashed one by one. */

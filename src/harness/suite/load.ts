@@ -21,6 +21,7 @@ import { withFittedEntries } from "./fit/fitted-entries.ts";
 import { fitToTarget } from "./fit/losses.ts";
 import { withPromisedFailover } from "./fit/stretch.ts";
 import { usesPrevious } from "./kinds/catalogue.ts";
+import { decidersOf } from "./result/requests.ts";
 import { withBudget } from "./start/budget.ts";
 import type { ListedSuite, Suite, SuiteOverrides } from "./suite.ts";
 
@@ -55,6 +56,7 @@ export async function loadSuite(argument: string, options: LoadSuiteOptions, con
   const parsed = await parseSuite(text, displayName(file), find, overrides, kinds, {
     folder,
     trust: options.trust === true,
+    isShipped: file === shippedFile(argument),
   });
   const concessions = options.isAgainstUnknown === true ? [] : allowedConcessions(parsed, options);
   let suite: ListedSuite = {
@@ -86,9 +88,10 @@ function refuseImagesOutsideDocker({ entries, against }: Suite): void {
  */
 async function withThresholdFile(suite: ListedSuite, file: string): Promise<Suite> {
   const texts = await readThresholdFile(file);
-  const extended = withThresholds(suite, texts);
+  const requests = texts.map((name) => ({ kind: "threshold", name }) as const);
+  const extended = withThresholds({ ...suite, requests: [...suite.requests, ...requests] }, texts);
   const fitted = withFittedEntries(extended.suite);
-  const lost = texts.filter((text) => !fitted.entries.some(({ thresholds }) => thresholds.includes(text)));
+  const lost = requests.filter((request) => decidersOf(request, fitted).length === 0).map(({ name }) => name);
   const messages =
     extended.errors.length > 0
       ? extended.errors.map(({ message }) => message)

@@ -31,6 +31,7 @@ import {
   storageEvidence,
   type UndecidedSuiteRun,
 } from "./result/outcome.ts";
+import { expectedResults } from "./result/requests.ts";
 import { baselineThresholds } from "./result/tracked.ts";
 import { digestOf } from "./run/digest.ts";
 import { type ProbeTimes, probesOf } from "./run/host-probes.ts";
@@ -144,7 +145,14 @@ export class SuiteRunner {
     const { failsOnRegression, accepted, entries } = options.suite;
     // An entry has a record for each target, but its thresholds apply to all of them.
     const thresholds = new Map(entries.flatMap(baselineThresholds).map((one) => [`${one.plan}\n${one.text}`, one]));
-    this.#gate = { failsOnRegression, accepted, thresholds: [...thresholds.values()], followsRenames: true };
+    const expected = expectedResults(options.suite);
+    this.#gate = {
+      failsOnRegression,
+      accepted,
+      thresholds: [...thresholds.values()],
+      followsRenames: true,
+      ...(expected.length > 0 && { expected }),
+    };
     this.#history = readSuiteHistory(options.baselineDir ?? options.reportsDir).suiteRuns;
     this.#opened = opened;
     this.#attempts = [...opened.attempts];

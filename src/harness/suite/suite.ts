@@ -6,6 +6,10 @@ export interface Suite<Item = Entry> {
   /** The suite's name: lower-case letters, digits and dashes, because it is used in folder names. */
   readonly name: string;
   readonly description: string;
+  /** Set for a suite that comes with faultline. It may go without what a store lacks. */
+  readonly isShipped?: true;
+  /** The thresholds and metrics that the user has written for the whole suite. One entry must decide each. */
+  readonly requests: readonly SuiteRequest[];
   /** The time limit for the whole suite run, including its self-checks. */
   readonly budgetMs: number;
   /** The previous build, written as on the command line. Null if no plan needs one. */
@@ -40,6 +44,12 @@ export interface Suite<Item = Entry> {
   /** A hash of each plugin file that the plans were loaded with, by its path. */
   readonly pluginHashes: ReadonlyMap<string, string>;
   readonly keep: Retention;
+}
+
+export interface SuiteRequest {
+  readonly kind: "threshold" | "metric";
+  /** As the user wrote it. */
+  readonly name: string;
 }
 
 /** How the runs on a running cluster reach it. The password is not part of it. */

@@ -73,7 +73,7 @@ export async function loadFitted<Loaded>(
 }
 
 /** Whether the argument names a plan that comes with faultline, and not a file of the user's. */
-function isShippedPlan(argument: string): boolean {
+export function isShippedPlan(argument: string): boolean {
   return shippedFile(argument) === findPlan(argument);
 }
 

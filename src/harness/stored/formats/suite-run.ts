@@ -120,6 +120,11 @@ const gate = z.object({
   accepted: z.array(z.object({ since: text, plan: text.optional(), target: text.optional(), metric: text.optional() })),
   thresholds: z.array(z.object({ text, comparison: COMPARISON, plan: text, metric: text, factor: number })),
   followsRenames: z.literal(true).optional(),
+  expected: z
+    .array(
+      z.object({ subject: text, entries: z.array(z.object({ plan: text, target: text, metric: text.optional() })) }),
+    )
+    .optional(),
 });
 
 /** `merge` lists every shard that it expects, so their number needs a limit. */

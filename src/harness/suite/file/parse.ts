@@ -15,7 +15,7 @@ import { locatedTarget, refuseUntrusted } from "../../targets/file/consent.ts";
 import { type EntrySpec, type FitOnTarget, type ListedEntry, plansOf } from "../entry.ts";
 import type { PlanRequest } from "../fit/entry-plan.ts";
 import { bugPlanName } from "../kinds/bug-plans.ts";
-import { ENTRY_KINDS } from "../kinds/catalogue.ts";
+import { ENTRY_KINDS, isSelfCheck } from "../kinds/catalogue.ts";
 import { ANY_GO_ETCD } from "../result/known.ts";
 import type { KnownFailure, LeftOutPlan, ListedSuite, SuiteOverrides } from "../suite.ts";
 import { withSuiteMetrics } from "./metrics.ts";
@@ -38,6 +38,8 @@ export type PlanFinder = (target: string, request: PlanRequest) => Promise<Found
 interface SuiteSource {
   readonly folder: string;
   readonly trust: boolean;
+  /** Whether the suite comes with faultline. Default: false. */
+  readonly isShipped?: boolean;
 }
 
 /**
@@ -61,7 +63,7 @@ export async function parseSuite(
   find: PlanFinder,
   overrides: SuiteOverrides,
   targetKinds: Registry["targets"],
-  { folder, trust }: SuiteSource = { folder: ".", trust: false },
+  { folder, trust, isShipped = false }: SuiteSource = { folder: ".", trust: false },
 ): Promise<ListedSuite> {
   const written = standardized(readPlanText(text, file, "suite"), SUITE_POSITION);
   addSecrets(secretsIn(written.value));
@@ -83,7 +85,7 @@ export async function parseSuite(
     const request =
       chosen.length === 0
         ? { ...spec, targets: ["ts"], against: null, fitSettings: false }
-        : { ...spec, targets: chosen, against, fitSettings };
+        : { ...spec, targets: chosen, against, fitSettings, isOwnEntry: !isShipped && !isSelfCheck(spec) };
     const found = await Promise.all(request.targets.map((target) => find(target, request)));
     const refusal = found.find((one) => typeof one === "string");
     if (refusal !== undefined) missing.push({ path, message: refusal });
@@ -96,9 +98,17 @@ export async function parseSuite(
   const entries = withSuiteMetrics(listed, data.metrics ?? []);
   // Each run of a search has other faults, so its metrics are not compared with the history.
   const tracksMetrics = entries.some(({ part, metrics }) => part !== "search" && metrics.length > 0);
+  const failsOnRegression = data.regressions === undefined ? tracksMetrics : data.regressions === "fail";
+  const requests = [
+    ...data.thresholds.map((name) => ({ kind: "threshold", name }) as const),
+    // With `regressions: warn`, the user asks for no judgement of the metrics.
+    ...(failsOnRegression ? (data.metrics ?? []) : []).map((name) => ({ kind: "metric", name }) as const),
+  ];
   const suite: ListedSuite = {
     name: data.name,
     description: data.description,
+    ...(isShipped && { isShipped }),
+    requests: isShipped ? [] : requests,
     budgetMs: data.budget,
     against,
     ...(data.fitSettings && { fitsSettings: true }),
@@ -106,7 +116,7 @@ export async function parseSuite(
     leftOut: [],
     leftOutBugPlans: bugPlans.leftOut,
     known: knownFailuresOf(data.known, written),
-    failsOnRegression: data.regressions === undefined ? tracksMetrics : data.regressions === "fail",
+    failsOnRegression,
     accepted: data.accepted.map(({ since, plan, target, metric }) => ({ since, plan, target, metric })),
     label: null,
     pluginArguments: [],

@@ -334,7 +334,7 @@ const conformance = z.strictObject({
   differential: z
     .boolean()
     .describe(
-      "Also sends the same random requests to the target and the previous build, and compares the responses. Needs a previous build.",
+      "Also sends the same random requests to the target and the previous build, and compares the responses. Needs a previous build, unless a comparison of the suite has `skipWithoutAgainst`, which then skips this test too.",
     )
     .default(false),
   // A default value would change the digest of every suite, so that the runs of 0.6.0 could not be resumed.
@@ -455,8 +455,10 @@ const suiteSchema = z.strictObject({
 export function asksForPrevious(written: object): boolean {
   const plans = "plans" in written && Array.isArray(written.plans) ? written.plans : [];
   const comparisons = "compare" in written && Array.isArray(written.compare) ? written.compare : [];
+  const conformance = "conformance" in written ? written.conformance : undefined;
   return (
     "upgrades" in written ||
+    (isFields(conformance) && conformance["differential"] === true && comparisons.length === 0) ||
     comparisons.some((one) => one?.skipWithoutAgainst !== true) ||
     plans.some((one) => one?.comparePrevious === true)
   );

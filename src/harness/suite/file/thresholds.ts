@@ -32,10 +32,20 @@ export function withThresholds(
   );
   const entries = suite.entries.map((entry) => {
     if (!eligible.includes(entry)) return entry;
-    const own = texts.filter((_, index) => recipients[index]?.includes(entry));
-    return { ...entry, thresholds: [...entry.thresholds, ...own] };
+    const added = texts.filter((_, index) => recipients[index]?.includes(entry));
+    return { ...entry, thresholds: [...entry.thresholds, ...added], ...inheriting(entry, entry.thresholds, added) };
   });
   return { suite: { ...suite, entries }, errors };
+}
+
+/** The field `inherited` of an entry that has `own` thresholds or metrics, and gets `added` from the suite. */
+export function inheriting(
+  { inherited = [] }: ListedEntry,
+  own: readonly string[],
+  added: readonly string[],
+): Pick<ListedEntry, "inherited"> {
+  const all = [...inherited, ...added.filter((text) => !own.includes(text))];
+  return all.length === 0 ? {} : { inherited: all };
 }
 
 /**

@@ -18,6 +18,8 @@ import { knownKeyErrors, knownLimitErrors, notOneOf } from "./known-errors.ts";
 import { LISTS, METRICS_MAX, type SuiteSettings } from "./schema.ts";
 import { thresholdError } from "./thresholds.ts";
 
+const NEEDS_PREVIOUS = "requires the previous build: pass --against, or set `against`";
+
 /** The errors that the schema cannot find, because they depend on the plans. */
 export function validateSuite(
   data: SuiteSettings,
@@ -55,6 +57,7 @@ export function validateSuite(
       }),
     ),
     ...againstErrors(tests, suite.against, overrides.against !== null),
+    ...differentialErrors(data, suite.against),
     ...metricErrors(
       data,
       all.filter(({ part }) => part === "plans"),
@@ -128,7 +131,7 @@ function againstErrors(
   if (first !== undefined && against === null) {
     const index = all.filter(({ part }) => part === first.part).indexOf(first);
     const path = comparesPrevious(first) ? [first.part, index, "comparePrevious"] : [first.part];
-    return [{ path, message: "requires the previous build: pass --against, or set `against`" }];
+    return [{ path, message: NEEDS_PREVIOUS }];
   }
   if (!isFromFlag || all.some((entry) => usesPrevious(entry) && entry.targets.length > 0)) return [];
   if (all.some(usesPrevious))
@@ -139,6 +142,16 @@ function againstErrors(
       },
     ];
   return [{ path: [], message: "has no entry that uses the previous build, so --against would have no effect" }];
+}
+
+/** A suite with a comparison either requires the previous build anyway, or says that it may run without one. */
+function differentialErrors(
+  { conformance, compare, upgrades }: SuiteSettings,
+  against: string | null,
+): readonly ValidationError[] {
+  const isAsked = typeof conformance === "object" && conformance.differential;
+  if (!isAsked || against !== null || compare.length + upgrades.length > 0) return [];
+  return [{ path: ["conformance", "differential"], message: NEEDS_PREVIOUS }];
 }
 
 function metricErrors(data: SuiteSettings, plans: readonly ListedEntry[]): readonly ValidationError[] {

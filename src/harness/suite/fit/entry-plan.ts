@@ -15,6 +15,8 @@ export type PlanRequest = EntrySpec &
     readonly targets: readonly string[];
     /** The suite's `fitSettings`. */
     readonly fitSettings: boolean;
+    /** Whether the user has written the entry. Default: false, as for a shipped suite or a self-check. */
+    readonly isOwnEntry?: boolean;
   };
 
 /** The command-line options that affect how an entry's plan is loaded. */

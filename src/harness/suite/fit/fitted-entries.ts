@@ -17,7 +17,7 @@ export function withFittedEntries(suite: ListedSuite): Suite {
   const entries = suite.entries.flatMap((entry) => {
     const mayDiffer = !isSelfCheck(entry) && !isBugPlan(entry);
     const isFitted = mayDiffer && entry.fits.some((fit) => fittedTargets.has(fit.target) || refusesGate(fit, entry));
-    return recordsOf(entry).map((record) => (isFitted ? withoutUnmeasurable({ ...record, isFitted }) : record));
+    return recordsOf(entry).map((record) => (isFitted ? withoutUnmeasurable({ ...record, isFitted }, suite) : record));
   });
   return {
     ...suite,

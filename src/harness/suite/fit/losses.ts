@@ -9,16 +9,19 @@
  * 4. its `optionalSettings` instead, if it then need not be skipped;
  * 5. the thresholds, limits and metrics that the remaining plan cannot measure.
  *
- * A bug plan loses nothing, or is left out. Whatever else a target cannot do is an error.
+ * A bug plan loses nothing, or is left out. Whatever else a target cannot do is an error. If the user asked to have a
+ * lost part judged, and has not agreed to its loss, the entry records that, and cannot pass.
  */
 import { assert } from "../../../base/assert.ts";
 import { knownMetrics } from "../../metrics/known.ts";
 import type { PlanChange } from "../../model/fit.ts";
+import { splitMetricName } from "../../model/metric.ts";
 import { isFileTarget } from "../../model/plan.ts";
 import { PlanError } from "../../plan/error.ts";
 import { readTarget } from "../../plan/target.ts";
-import { isDecidable, isMeasurable, namesOwnMember } from "../../run/fit/fit.ts";
-import { loadFitted, orRefusal, REFERENCE } from "../../run/fit/load.ts";
+import { isDecidable, isMeasurable, namesOwnMember, withSubstitutes } from "../../run/fit/fit.ts";
+import { isShippedPlan, loadFitted, orRefusal, REFERENCE } from "../../run/fit/load.ts";
+import { lostRequests } from "../../run/fit/requests.ts";
 import { engineImages } from "../../run/launch/given-image.ts";
 import { FILES_UPGRADE_AS_PROCESSES, whyImpossible, whyOutsideProfile } from "../../run/launch/possible.ts";
 import type { LoadedPlan } from "../../run/plan-file.ts";
@@ -26,7 +29,9 @@ import { requireAccess } from "../access.ts";
 import { type Entry, isBugPlan, limitsOf, skipsIfUnsupported, type TargetFit } from "../entry.ts";
 import { limitErrors } from "../file/limits.ts";
 import { entryKind, isSelfCheck } from "../kinds/catalogue.ts";
-import { baselineThresholds } from "../result/tracked.ts";
+import { gatesMetrics } from "../result/requests.ts";
+import { parseOnBaseline } from "../result/tracked.ts";
+import type { Suite } from "../suite.ts";
 import { type EntryOptions, loadEntryPlan, type PlanRequest, planOptions, sidesOf } from "./entry-plan.ts";
 import { acceptedSettings, canStartPlan, type Prospect, type Side, settingName } from "./fit-settings.ts";
 
@@ -134,9 +139,43 @@ async function withoutLackingParts(target: string, request: PlanRequest, options
   const { loaded, original, settings, changes, whyPointless } = fitted;
   const written = original ?? loaded;
   assert(written !== null, "a plan that does not run has an original");
-  if (whyPointless !== null) return { ...unchanged(written, request), whyUnfit: whyPointless };
+  const lostFaults = changes.filter((one) => one.kind === "fault" && one.becomes === undefined);
+  const mayLoseFaults = skipsIfUnsupported(request) && lostFaults.length > 0;
+  if (whyPointless !== null) {
+    const isLost = request.isOwnEntry === true && !mayLoseFaults;
+    return { ...unchanged(written, request), whyUnfit: whyPointless, ...(isLost && { isLost }) };
+  }
   requireAccess(loaded, request, target, options);
-  return { ...unchanged(written, request), plan: loaded.plan, set: [...request.set, ...settings], changes };
+  const lost = unconsentedLosses(changes, lostFaults, written, request);
+  return {
+    ...unchanged(written, request),
+    plan: loaded.plan,
+    set: [...request.set, ...settings],
+    changes,
+    ...(lost.length > 0 && { lostRequests: lost }),
+  };
+}
+
+/** What the user has written in the plan or in the entry's `set`, and no key of the suite allows to be left out. */
+function unconsentedLosses(
+  changes: readonly PlanChange[],
+  lostFaults: readonly PlanChange[],
+  written: LoadedPlan,
+  request: PlanRequest,
+): readonly PlanChange[] {
+  const isOwnPlan = !isShippedPlan(request.argument);
+  const set = request.isOwnEntry === true && !request.fitSettings ? request.set : [];
+  const lost = lostRequests(changes, written, { isOwnPlan, set });
+  if (skipsIfUnsupported(request)) return lost.filter((one) => !isOnLostFault(one, changes));
+  const hasOwnFaults = isOwnPlan || set.some((text) => ["faults", "faults.+"].includes(settingName(text)));
+  return hasOwnFaults && entryKind(request).purpose(request) === "run" ? [...lostFaults, ...lost] : lost;
+}
+
+/** Whether a threshold or a metric names the interval of a fault that `changes` leave out. */
+function isOnLostFault({ name }: PlanChange, changes: readonly PlanChange[]): boolean {
+  const [metric = ""] = name.trim().split(/[\s<>]/, 1);
+  const faults = splitMetricName(metric)?.where.split("+") ?? [];
+  return changes.some((one) => one.kind === "fault" && one.becomes === undefined && faults.includes(one.name));
 }
 
 /** The plan is loaded for the reference store, so that a typo in it is still reported. */
@@ -184,32 +223,60 @@ function unchanged({ plan, registry }: LoadedPlan, { set }: PlanRequest): Loaded
   return { written: plan, plan, registry, set, changes: [] };
 }
 
-/** The entry without the thresholds, limits and metrics that its plan cannot measure. A skipped one has none. */
-export function withoutUnmeasurable(entry: Entry): Entry {
-  const { plan, changes = [] } = entry;
+/**
+ * The entry without the thresholds, limits and metrics that its plan cannot measure. A skipped one has none. Those that
+ * the user wrote move with their operations.
+ */
+export function withoutUnmeasurable(
+  entry: Entry,
+  suite: Pick<Suite, "isShipped" | "requests" | "failsOnRegression">,
+): Entry {
+  const { plan, changes = [], inherited = [] } = entry;
   const isRun = entry.whyUnfit === undefined;
-  const hasMetric = (name: string): boolean => isRun && knownMetrics(plan).has(name) && isMeasurable(name, plan);
+  const hasMetric = (name: string): boolean => knownMetrics(plan).has(name) && isMeasurable(name, plan);
   // An external cluster may have a member of any name, so a site that was left out would be taken for one.
   const hasLostSites = changes.some(({ kind, name }) => kind === "setting" && name.split(".")[0] === "topology");
-  const namesLostSite = (text: string): boolean => hasLostSites && namesOwnMember(text, plan);
-  const onBaseline = new Map(baselineThresholds(entry).map(({ text, metric }) => [text, metric]));
-  const thresholds = entry.thresholds.filter((text) => {
-    const metric = onBaseline.get(text.trim());
-    return metric === undefined ? isRun && isDecidable(text, plan) && !namesLostSite(text) : hasMetric(metric);
-  });
-  const limits = limitsOf(entry).filter((text) => isRun && limitErrors([text], plan)?.length === 0);
-  const metrics = entry.metrics.filter(hasMetric);
-  const all = [
-    ...changes,
-    ...leftOut("threshold", entry.thresholds, thresholds),
-    ...leftOut("limit", limitsOf(entry), limits),
-    ...leftOut("metric", entry.metrics, metrics),
-  ];
+  const canDecide = (text: string): boolean => {
+    const metric = parseOnBaseline(text)?.metric;
+    if (metric !== undefined) return hasMetric(metric);
+    return isDecidable(text, plan) && !(hasLostSites && namesOwnMember(text, plan));
+  };
+  const isUsers = (text: string): boolean => !suite.isShipped || suite.requests.some(({ name }) => name === text);
+  const moved = (text: string): string => (isUsers(text) ? withSubstitutes(text, changes) : text);
+
+  const own: PlanChange[] = [];
+  const fit = (
+    kind: PlanChange["kind"],
+    texts: readonly string[],
+    isPossible: (text: string, kept: readonly string[]) => boolean,
+  ): readonly string[] => {
+    const kept: string[] = [];
+    for (const name of texts) {
+      const becomes = moved(name);
+      const isKept = isRun && (kept.includes(becomes) || isPossible(becomes, kept));
+      if (isKept && !kept.includes(becomes)) kept.push(becomes);
+      if (!isKept || becomes !== name) own.push({ kind, name, ...(isKept && { becomes }) });
+    }
+    return kept;
+  };
+  const thresholds = fit("threshold", entry.thresholds, canDecide);
+  const limits = fit("limit", limitsOf(entry), (text, kept) => limitErrors([...kept, text], plan)?.length === 0);
+  const metrics = fit("metric", entry.metrics, hasMetric);
+
+  const isLostRequest = (change: PlanChange): boolean =>
+    change.becomes === undefined &&
+    !inherited.includes(change.name) &&
+    (change.kind !== "metric" || gatesMetrics(entry, suite)) &&
+    !(skipsIfUnsupported(entry) && isOnLostFault(change, changes));
+  const lost = [...(entry.lostRequests ?? []), ...(isRun && !suite.isShipped ? own.filter(isLostRequest) : [])];
+  const all = [...changes, ...own];
   return {
     ...(entry.kind === "compare" ? { ...entry, limits } : entry),
     thresholds,
     metrics,
+    ...(inherited.length > 0 && { inherited: inherited.map(moved) }),
     ...(all.length > 0 && { changes: all }),
+    ...(lost.length > 0 && { lostRequests: lost }),
   };
 }
 

@@ -28,6 +28,7 @@ import type { Suite } from "../suite.ts";
 import { acceptedByField, acceptingEntries } from "./accepting.ts";
 import { knownOf, knownText } from "./known.ts";
 import { outcomeOfEntry } from "./outcome.ts";
+import { asLost, lossEvidence, unmeasuredEvidence } from "./requests.ts";
 import { medianMetrics, trackedMetrics } from "./tracked.ts";
 
 interface SuiteRunFacts {
@@ -141,10 +142,15 @@ function measuredEntry(
   more: readonly Evidence[] = [],
 ): SuiteEntry {
   const lasting = ended.map((one) => [...lastingEvidence(one), ...replacedBuild(one, facts.attempts)]);
+  const found = [...mergeRuns(lasting), ...thresholdEvidence(ended), ...more];
+  // A failure, a doubt or a shared node already explains why a metric has no value.
+  const isComplete =
+    found.every(({ kind }) => kind === "warning" || kind === "pass") && !ended.some(({ isNoisy }) => isNoisy);
+  const measured = medianMetrics(ended).map(({ name }) => name);
   const evidence = [
-    ...mergeRuns(lasting),
-    ...thresholdEvidence(ended),
-    ...more,
+    ...found,
+    ...(isComplete ? unmeasuredEvidence(job.entry, measured, facts.suite) : []),
+    ...lossEvidence(job.entry),
     ...fitWarning("the plan", job.entry.changes ?? []),
   ];
   const [reason] = outcomeOfEntry(evidence).reasons;
@@ -315,8 +321,9 @@ function whyUnsupported({ entry, ended }: Job): string | undefined {
 function unfit(job: Job, reason: string, facts: SuiteRunFacts): SuiteEntry {
   const headline = `Skipped: ${unfitText(reason, job.entry.changes)}`;
   const doubt: Evidence = { ...ABOUT_RUN, kind: "inconclusive", cause: "no-result", summary: headline };
-  const evidence = [waive("unfit-entry", doubt)];
-  return { ...skipped(job, facts), exitCode: EXIT.pass, headline, evidence, isUnfit: true };
+  const line = { ...skipped(job, facts), headline, isUnfit: true } as const;
+  if (job.entry.isLost) return { ...line, exitCode: EXIT.inconclusive, evidence: [asLost(doubt)] };
+  return { ...line, exitCode: EXIT.pass, evidence: [waive("unfit-entry", doubt)] };
 }
 
 /** The entry for the self-check with a deliberately buggy server. It passes if a run detects the violation. */

@@ -19,6 +19,7 @@ import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-ru
 import { evaluateSeries } from "../../policy/series.ts";
 import { waive } from "../../policy/waivers.ts";
 import { distinctWarnings } from "../../report/text/series-warnings.ts";
+import { undecidedEvidence } from "./requests.ts";
 
 /** The subject of the warnings about what a target promises less than the previous build. */
 export const CONCESSION_SUBJECT = "promise";
@@ -41,7 +42,14 @@ export function decideSuiteRun(
   const required = runs.filter((run) => !run.isBugPlan && (run.outcome !== "skipped" || run.exitCode !== EXIT.pass));
   const outcome = decideOutcome(
     [...expected, ...required.map(runSubject)],
-    [...evidence, ...ofRuns, ...partialEvidence(suiteRun), ...unfitEvidence(suiteRun), ...noiseWarning(runs)],
+    [
+      ...evidence,
+      ...ofRuns,
+      ...partialEvidence(suiteRun),
+      ...requestEvidence(suiteRun),
+      ...unfitEvidence(suiteRun),
+      ...noiseWarning(runs),
+    ],
   );
   return {
     ...suiteRun,
@@ -83,6 +91,11 @@ function partialEvidence({ only }: UndecidedSuiteRun): readonly Evidence[] {
   if (only === undefined) return [];
   const summary = `A partial run (only ${only.join(", ")}) does not count as the whole suite`;
   return [{ subject: "whole suite", kind: "inconclusive", cause: "partial-suite", summary }];
+}
+
+/** A lone shard leaves the suite's thresholds and metrics to `merge`, because another shard may decide them. */
+function requestEvidence({ runs, gate, shard, only }: UndecidedSuiteRun): readonly Evidence[] {
+  return only !== undefined || (shard?.of ?? 1) > 1 ? [] : undecidedEvidence(gate?.expected ?? [], runs);
 }
 
 /** A pass would say little about a target that skipped most entries. A later shard has only a part of them. */

@@ -18,6 +18,7 @@ import { leftOutBugEvidence, leftOutBugPlans } from "../kinds/bug-plans.ts";
 import { entryKind, isSelfCheck, needsPrevious } from "../kinds/catalogue.ts";
 import { environmentFor, forbidsDownload, isReference } from "../reference.ts";
 import { mostlySkipped } from "../result/outcome.ts";
+import { expectedResults, lossText } from "../result/requests.ts";
 import { baselineThresholds, trackedMetrics } from "../result/tracked.ts";
 import { chargedMs, type Job, jobsOf, plannedMs } from "../schedule.ts";
 import type { Suite } from "../suite.ts";
@@ -73,16 +74,28 @@ export function suiteWarnings(suite: Suite): readonly string[] {
   ];
 }
 
-/** Warns of each target for which most entries are skipped. */
-export function coverageWarnings({ entries, only }: Suite): readonly string[] {
-  const listed = entries
-    .filter((entry) => !isSelfCheck(entry) && !isBugPlan(entry) && only === undefined)
-    .map(({ name, target, whyUnfit }) => ({
-      plan: name,
-      target,
-      ...(whyUnfit !== undefined && { isUnfit: true as const }),
-    }));
-  return mostlySkipped(listed).map(({ text }) => `the suite cannot pass, because ${text}`);
+/** Warns of what the user asked for and no run can decide, and of each target for which most entries are skipped. */
+export function coverageWarnings(suite: Suite): readonly string[] {
+  if (suite.only !== undefined) return [];
+  const entries = suite.entries.filter((entry) => !isSelfCheck(entry) && !isBugPlan(entry));
+  const listed = entries.map(({ name, target, whyUnfit }) => ({
+    plan: name,
+    target,
+    ...(whyUnfit !== undefined && { isUnfit: true as const }),
+  }));
+  const ofEntries = entries.flatMap((entry) => {
+    const loss = entry.isLost ? "it is skipped" : lossText(entry);
+    return loss === null ? [] : `${entry.name} cannot pass on ${entry.target}, because ${loss}`;
+  });
+  const undecidable = expectedResults(suite)
+    .filter((one) => one.entries.length === 0)
+    .map(({ subject }) => `no plan has the ${subject} once it is fitted to the target`);
+  return [
+    ...ofEntries,
+    ...[...undecidable, ...mostlySkipped(listed).map(({ text }) => text)].map(
+      (text) => `the suite cannot pass, because ${text}`,
+    ),
+  ];
 }
 
 /** The warnings of an entry on its target. */
@@ -94,8 +107,19 @@ export function entryWarnings(entry: Entry, { known, against }: Suite): readonly
     ...(changes === undefined ? [] : [`fitted to ${target}: ${changesText(changes)}`]),
     ...(kind.takesThresholds ? gatedPlanWarnings(entry, against) : []),
     ...failoverWarnings(entry),
+    ...borrowedPlanWarnings(entry),
     ...(kind.warnings?.(entry) ?? []),
     ...knownWarnings(known, name),
+  ];
+}
+
+/** A comparison or a hunt runs only a part of its plan, for which the plan's thresholds were not chosen. */
+function borrowedPlanWarnings(entry: Entry): readonly string[] {
+  const { thresholds = [] } = entry.plan;
+  if ((entry.kind !== "compare" && entry.kind !== "hunts") || thresholds.length === 0) return [];
+  const what = `a ${entryKind(entry).label} runs only a part of its plan`;
+  return [
+    `${what}, and leaves out the thresholds ${thresholds.join(", ")}; to check them, also list the plan under \`plans\``,
   ];
 }
 

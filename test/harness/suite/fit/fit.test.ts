@@ -45,7 +45,9 @@ slowTest("in containers, the release suite leaves out the upgrade of a target fi
 });
 
 slowTest("each target runs its own fit, which its result reports and its command repeats", async (t) => {
-  const suite = await suiteOf("plans: [faults, locks], metrics: [put.run.p50]", { target: ["kine", "ts"] });
+  const suite = await suiteOf("plans: [faults, locks], metrics: [put.run.p50], regressions: warn", {
+    target: ["kine", "ts"],
+  });
   const fake = fakeSuiteRunner(t);
   const { runs, outcome } = await fake.run(suite, () => ({}));
   assert.deepEqual(
@@ -54,13 +56,16 @@ slowTest("each target runs its own fit, which its result reports and its command
   );
   assert.equal(fake.ran.length, 3);
   assert.match(runs[0].command, /--target kine .*--set leases=null/);
-  assert.deepEqual(runs[0].changes.at(-1), { kind: "metric", name: "put.run.p50" });
+  assert.deepEqual(runs[0].changes.at(-1), { kind: "metric", name: "put.run.p50", becomes: "update.run.p50" });
   assert.match(outcome.notes.map(({ summary }) => summary).join("\n"), /faults on kine: Fitted the plan: replaced put/);
-  assert.deepEqual(outcome.waived, [{ by: "unfit-entry", count: 1 }]);
+  assert.deepEqual(
+    outcome.reasons.map(({ subject }) => subject),
+    ["locks on kine"],
+  );
   assert.deepEqual(readSuiteHistory(fake.reports).suiteRuns[0].runs, runs);
 
   const alone = await fake.run(
-    await suiteOf("plans: [faults], metrics: [put.run.p50]", { target: ["ts"] }),
+    await suiteOf("plans: [faults], metrics: [put.run.p50], regressions: warn", { target: ["ts"] }),
     () => ({}),
   );
   assert.deepEqual(runs[1], { ...alone.runs[0], report: runs[1].report });
@@ -72,26 +77,34 @@ test("waiver unfit-entry stops at more than half of a target's entries", async (
     return [outcome.status, ...outcome.reasons.map(({ cause }) => cause)];
   };
   const refused = ["INCONCLUSIVE", "mostly-skipped"];
-  assert.deepEqual(await verdict("plans: [objects, locks]"), ["PASS"]);
-  assert.deepEqual(await verdict("plans: [objects, locks, api]"), refused);
-  assert.deepEqual(await verdict("plans: [objects, locks, api]", { target: ["ts", "kine"] }), refused);
-  assert.deepEqual(await verdict("plans: [locks, { plan: objects, duration: 61m, rate: 1, optional: true }]"), refused);
-  const warnings = suiteWarnings(await suiteOf("plans: [objects, locks, api]"));
+  const unfit = (name: string) => `{ plan: partial-partition, name: ${name}, skipIfUnsupported: true }`;
+  const mostly = `plans: [objects, ${unfit("a")}, ${unfit("b")}]`;
+  assert.deepEqual(await verdict(`plans: [objects, ${unfit("a")}]`), ["PASS"]);
+  assert.deepEqual(await verdict(mostly), refused);
+  assert.deepEqual(await verdict(mostly, { target: ["ts", "kine"] }), refused);
+  assert.deepEqual(
+    await verdict(`plans: [${unfit("a")}, { plan: objects, duration: 61m, rate: 1, optional: true }]`),
+    refused,
+  );
+  const warnings = suiteWarnings(await suiteOf(mostly));
   assert.match(warnings.at(-1), /^the suite cannot pass, because 2 of the 3 entries for kine/);
 });
 
-test("a threshold or a limit may name what is fitted in, and one on what is gone is reported", async () => {
+test("a threshold or a limit may name what is fitted in, and one on what is replaced moves", async () => {
   const suite = await suiteOf(`against: kine,
     plans: [{ plan: reads, thresholds: [put.run.p50 < 1s, update.run.p50 < 1s, put.run.p50 < baseline + 9%] }],
     compare: [{ plan: steady, budget: 9m, limits: [put.steady.p50 +9%, update.steady.p50 +9%] }]`);
   const [reads, comparison] = suite.entries;
-  assert.deepEqual([reads.thresholds, comparison.limits], [["update.run.p50 < 1s"], ["update.steady.p50 +9%"]]);
+  assert.deepEqual(
+    [reads.thresholds, comparison.limits],
+    [["update.run.p50 < 1s", "update.run.p50 < baseline + 9%"], ["update.steady.p50 +9%"]],
+  );
   const warnings = suiteWarnings(suite).join("\n");
-  assert.match(warnings, /the thresholds put.run.p50 < 1s and put.run.p50 < baseline \+ 9%$/m);
-  assert.match(warnings, /the limit put.steady.p50 \+9%$/m);
+  assert.match(warnings, /put.run.p50 < baseline \+ 9% with update.run.p50 < baseline \+ 9%/);
+  assert.match(warnings, /put.steady.p50 \+9% with update.steady.p50 \+9%/);
 
   const thresholds = join(FOLDER, "thresholds.yaml");
-  writeFileSync(thresholds, "- put.run.p50 < 1s");
+  writeFileSync(thresholds, "- cluster.run.elections < 1");
   await assert.rejects(suiteOf("plans: [reads]", { thresholds }), /no plan has this metric once it is fitted/);
 });
 

@@ -14,7 +14,8 @@ const plan = parsePlan(TEXT, "p", () => 1, BUILT_IN);
 
 test("a site that was left out with the topology is not taken for a member", () => {
   const thresholds = ["put.steady.p50 < 1s", "put@n1.steady.p50 < 1s", "put@east.steady.p50 < 1s"];
-  const kept = (changes) => withoutUnmeasurable({ kind: "plan", plan, thresholds, metrics: [], changes }).thresholds;
+  const kept = (changes) =>
+    withoutUnmeasurable({ kind: "plan", plan, thresholds, metrics: [], changes }, {}).thresholds;
   assert.deepEqual(kept([]), thresholds);
   assert.deepEqual(kept([{ kind: "setting", name: "topology" }]), thresholds.slice(0, 2));
 });

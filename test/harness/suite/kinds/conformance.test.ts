@@ -48,7 +48,8 @@ test("the differential test has the same seed in every suite run, and takes no t
   const job = { part: "conformance", entry: suite.entries[0], target: "ts" };
   for (const seed of [5, 6]) assert.match(argumentsOf(job, suite, seed).join(" "), /--differential --seed 1$/);
   assert.ok(conformanceMs(job.entry.conformance) > conformanceMs());
-  const alone = await loadSuite("-", { registry: BUILT_IN }, text);
+  const skipping = text.replace("mustFail", "compare: [{ plan: costs, skipWithoutAgainst: true }], mustFail");
+  const alone = await loadSuite("-", { registry: BUILT_IN }, skipping);
   assert.equal(conformanceMs(alone.entries[0].conformance), conformanceMs());
 });
 

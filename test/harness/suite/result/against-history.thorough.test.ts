@@ -197,7 +197,8 @@ test("a far value is a warning until the metric comes back, and several share on
     results.flatMap((result, night) => warningsOf(result).map(() => [night, result.exitCode])),
     [
       [8, 0],
-      [9, 0],
+      // The metric was not measured.
+      [9, 3],
       [10, 0],
     ],
   );
@@ -262,7 +263,7 @@ test("an acceptance, or a fix on the host that confirmed it, closes an inherited
   assert.deepEqual(exitCodes(await runEach(fake, `${FAILING}${accepting(failed)}`, [12])), [0]);
   assert.deepEqual(exitCodes(await runEach(fake, FAILING, [null, 5])), [1, 1]);
   moveHost(fake, { cpu: "another CPU" }, (i) => i === 14);
-  assert.deepEqual(exitCodes(await runEach(fake, FAILING, [null])), [0]);
+  assert.deepEqual(exitCodes(await runEach(fake, FAILING, [null])), [3], "no regression, but no value either");
 });
 
 test("a probable step warns, and stays out of the baseline, until it is accepted", async (t) => {
