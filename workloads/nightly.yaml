@@ -30,7 +30,8 @@ plans:
   # The leader is partitioned from its peers.
   - plan: quickstart
     metrics: [put.run.outage, get-linearizable.run.outage]
-    thresholds: [put.run.outage < 15s]
+    # The partition lasts 13 s, and its heal would end a longer outage.
+    thresholds: [put.run.outage < 10s]
   - plan: kubernetes
     metrics: [update.steady.p99, update.run.outage, list.steady.p50, list-unpaged.steady.p50]
   # The whole API under faults. Old releases of Go etcd have known bugs in the watches that it opens.

@@ -36,3 +36,29 @@ test("--threshold adds to a plan's thresholds, as it does for run", async () => 
   await assert.rejects(validate("steady", { threshold: ["put.stedy.p99 < 50ms"] }), /--threshold.*steady/);
   await assert.rejects(validate("release", { threshold: ["put.run.p99 < 1s"] }), /--threshold applies to a plan/);
 });
+
+async function outageWarnings(threshold: string, ...set: string[]): Promise<string> {
+  const { plans } = await validate("quickstart", { set: [...set, `thresholds=${threshold}`] });
+  return (plans[0]?.warnings ?? []).join("\n");
+}
+
+test("a limit on an outage draws a warning if the heal comes before it", async () => {
+  assert.match(
+    await outageWarnings("put.run.outage < 15s"),
+    /^put\.run\.outage < 15s is INCONCLUSIVE if the failover is slow, because the heal of partition-leader ends the outage after 13\.0 s/,
+  );
+  assert.match(await outageWarnings("put.run.outage < 5s", "faults.0.duration=2s"), /can pass without a failover/);
+  assert.equal(await outageWarnings("put.run.outage < 15s", "faults.0.partition.isolate=follower"), "");
+  for (const harmless of ["put.run.outage < 10s", "put@n1.run.outage < 15s", "request.run.outage < 15s"])
+    assert.equal(await outageWarnings(harmless), "");
+});
+
+test("a limit on an outage draws a warning if the gaps between the requests can exceed it", async () => {
+  // One request in a hundred is a delete, which makes five a second.
+  assert.match(
+    await outageWarnings("delete.run.outage < 500ms"),
+    /is likely to be INCONCLUSIVE, because such requests come only every 200 ms on average/,
+  );
+  assert.equal(await outageWarnings("delete.run.outage < 3s"), "");
+  assert.match(await outageWarnings("delete@n1.run.outage < 3s"), /INCONCLUSIVE/);
+});

@@ -11,7 +11,7 @@ import { classesOf, errorRate, requestRow, tableOf } from "../../harness/report/
 import { APP_TABLE_LEGEND, appTables } from "../../harness/report/text/app-table.ts";
 import { comparisonTexts } from "../../harness/report/text/comparison.ts";
 import { environmentRemarks } from "../../harness/report/text/environment.ts";
-import { episodeValues } from "../../harness/report/text/episodes.ts";
+import { episodeValues, healText } from "../../harness/report/text/episodes.ts";
 import { restoreCostText } from "../../harness/report/text/event.ts";
 import { electionsText, writeOutageText } from "../../harness/report/text/impact/failovers.ts";
 import { impactFacts, impactsOf } from "../../harness/report/text/impact/impacts.ts";
@@ -151,10 +151,14 @@ function episodeFacts(samples: Samples): readonly Fact[] {
     .map(({ label, what, value, metric }) => [label, `${what}: ${value} (${metric})`]);
 }
 
-function recoveryFacts({ recoveryNs }: Samples): readonly Fact[] {
+function recoveryFacts(samples: Samples): readonly Fact[] {
+  const { recoveryNs, unrecovered } = samples;
   if (recoveryNs === undefined) return [];
   return [
-    ["recovery", `${formatDuration(recoveryNs)} from the last heal until every member served every kind of request`],
+    [
+      "recovery",
+      `${formatDuration(recoveryNs)} from ${healText(samples)} until every member${unrecovered === undefined ? "" : ` but ${unrecovered}`} served every kind of request`,
+    ],
   ];
 }
 

@@ -10,6 +10,7 @@ import { isBroken } from "../../harness/report/run/caveats.ts";
 import { type Period, periodTable, sideStalenessFacts } from "../../harness/report/run/periods.ts";
 import { checkText } from "../../harness/report/run/verdict-head.ts";
 import { comparisonTexts, onlyClassOf } from "../../harness/report/text/comparison.ts";
+import { healText } from "../../harness/report/text/episodes.ts";
 import { steepestGrowthTexts } from "../../harness/report/text/growth.ts";
 import { impactFacts } from "../../harness/report/text/impact/impacts.ts";
 import { DASH_SENTENCE, isMarked, MARK, MARK_SENTENCE } from "../../harness/report/text/indicative.ts";
@@ -107,10 +108,14 @@ function faultFacts(samples: Samples): readonly Fact[] {
   const more = names.length > FAULT_NAMES_MAX ? ` and ${names.length - FAULT_NAMES_MAX} more` : "";
   // The recovery is that of faultline's own requests, and an application may take much longer.
   const recovered = samples.applications?.length ? "the store recovered" : "recovered";
+  const notes = [samples.recoveryFrom && "at worst", samples.unrecovered && `without ${samples.unrecovered}`];
+  const note = notes.flatMap((text) => (text ? `, ${text}` : [])).join("");
   const parts = [
     names.slice(0, FAULT_NAMES_MAX).join(", ") + more,
     ...electionFacts(samples).map(([, text]) => text),
-    ...(recoveryNs === undefined ? [] : [`${recovered} ${formatDuration(recoveryNs)} after the last heal`]),
+    ...(recoveryNs === undefined
+      ? []
+      : [`${recovered} ${formatDuration(recoveryNs)} after ${healText(samples)}${note}`]),
   ];
   return [["faults", parts.join("; ")]];
 }

@@ -29,6 +29,8 @@ export interface InjectionOptions
    */
   readonly acknowledgedWrites?: LoadProgressSource["acknowledgedWrites"];
   /** @internal */
+  readonly unservedWrites?: LoadProgressSource["unservedWrites"];
+  /** @internal */
   readonly loadEndNs?: LoadProgressSource["loadEndNs"];
   /** Whether the current phase sends no requests, so that a gap between writes is no outage. */
   readonly isLoadIdle?: () => boolean;
@@ -199,9 +201,9 @@ export class Injection {
         undo: (step) => {
           // The fault starts with its first undoable step: nothing before that changed the cluster.
           atNs ??= nowNs();
-          const { loadEndNs, isLoadIdle } = this.#options;
+          const { unservedWrites, loadEndNs, isLoadIdle } = this.#options;
           if (acknowledgedWrites !== undefined && !isLoadIdle?.())
-            this.#impact ??= new ImpactMeter({ nowNs, acknowledgedWrites, loadEndNs, isLoadIdle });
+            this.#impact ??= new ImpactMeter({ nowNs, acknowledgedWrites, unservedWrites, loadEndNs, isLoadIdle });
           this.#undoSteps.add(step);
         },
         metric: (metric) => this.#metrics.set(metric.name, metric),

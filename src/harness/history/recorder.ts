@@ -116,6 +116,9 @@ export class Recorder {
   readonly #heldNs: number[] = [];
   #addedClients = 0;
   #acknowledgedWrites = 0;
+  #failedWrites = 0;
+  /** No write before this row is in flight. */
+  #openWriteRow = 0;
   /** The header of each member's latest response. */
   readonly #responders = new Map<string, Responder>();
   /** The member code of each watcher. */
@@ -309,6 +312,16 @@ export class Recorder {
     return this.#acknowledgedWrites;
   }
 
+  /** The number of puts and deletes that have failed, and the start of the oldest that is in flight, or Infinity. */
+  get unservedWrites(): { readonly failed: number; readonly waitingSinceNs: number } {
+    const { operations } = this;
+    let row = Math.max(this.#openWriteRow, operations.firstRow);
+    while (row < operations.length && (operations.isGet(row) || !operations.isOpen(row))) row++;
+    this.#openWriteRow = row;
+    const waitingSinceNs = row < operations.length ? operations.startNs.get(row) : Infinity;
+    return { failed: this.#failedWrites, waitingSinceNs };
+  }
+
   /** `replaced` is the number of keys that a `rewrite` deleted, and -1 for any other put. */
   completePut(id: number, endNs: number, revision: number, replaced = -1): void {
     this.#acknowledgedWrites++;
@@ -324,6 +337,7 @@ export class Recorder {
 
   fail(id: number, endNs: number, outcome: "failed" | "unknown", reason: string): void {
     if (!this.#reasons.has(reason)) this.usage.add("texts");
+    if (!this.operations.isGet(id)) this.#failedWrites++;
     this.operations.fail(id, endNs, outcome, reason);
   }
 

@@ -67,7 +67,7 @@ export class DivisionTallies {
 
   /** Counts a request in its interval, and returns that interval's tally; null if it is in none. */
   addScheduled(request: MeasuredRequest): PeriodTally | null {
-    const { name, member, outcome, intendedNs, startNs, endNs } = request;
+    const { name, member, outcome, intendedNs, startNs, fromNs, endNs } = request;
     const index = this.#division.intervalOf(intendedNs, endNs, request.phase);
     if (index < 0) return null;
     const interval = this.#division.intervals[index] as Interval;
@@ -78,7 +78,9 @@ export class DivisionTallies {
     const isStalled = this.#stalled.touches(intendedNs, endNs);
     for (const tallies of this.#talliesOf(member)) {
       tallies.at(this.#division, index).add(request, isStalled);
-      if (showsOutages) tallies.acknowledged.add(name, phase, outcome === "ok", endNs);
+      if (!showsOutages) continue;
+      tallies.acknowledged.add(name, phase, outcome === "ok", endNs);
+      tallies.acknowledged.addFlight(name, outcome === "ok", fromNs, endNs);
     }
     const first = this.#division.intervalOf(intendedNs, intendedNs, request.phase);
     // An error counts against the hit side even before the fault is fully in place.
@@ -87,8 +89,16 @@ export class DivisionTallies {
     this.#sideTally(sideIndex, member, intendedNs, servedNs)?.add(request, isStalled);
     if (outcome === "ok" && interval.faults.length > 0)
       this.#addWait({ member, startNs: intendedNs, endNs }, index, sideIndex, (period) => period.of(name));
-    // A success ends the outage of the side on which its member is by then, so `addCompleted` adds it.
-    if (showsOutages) this.#sideOutages.add(interval, member, name, false, endNs);
+    // A success ends the outage of the side on which its member is by then, so `addCompleted` adds it. A wait counts
+    // on each side that the member was on meanwhile.
+    if (showsOutages) {
+      this.#sideOutages.of(interval, member)?.add(name, phase, false, endNs);
+      for (let i = first; i <= Math.max(index, this.#division.latestAt(endNs)); i++) {
+        const during = this.#division.intervals[i] as Interval;
+        if (during.phase === phase)
+          this.#sideOutages.of(during, member)?.addFlight(name, outcome === "ok", fromNs, endNs);
+      }
+    }
     const tally = this.total.at(this.#division, index);
     if (isOpenLoop) tally.startLags.record(Math.max(0, startNs - intendedNs));
     return tally;
@@ -103,7 +113,7 @@ export class DivisionTallies {
     const interval = this.#division.intervals[index] as Interval;
     const { phase } = interval;
     if (phase.loop.kind === "open" && (phase.mix[name] ?? 0) > 0 && !isInIdleStep(intendedNs, interval))
-      this.#sideOutages.add(interval, member, name, true, endNs);
+      this.#sideOutages.of(interval, member)?.add(name, phase, true, endNs);
     // The others' throughput includes a member that is rejoining, or it would lack that member's share of the load.
     const side = this.#sideTally(index, member, Infinity, endNs);
     side?.of(name).addCompleted(isThrottled);
@@ -252,16 +262,17 @@ export class DivisionTallies {
     const interval = this.#division.intervals[index];
     if (interval === undefined || !isWithin(startNs, interval)) return false;
     const isStalled = this.#stalled.touches(startNs, endNs);
-    for (const tallies of this.#talliesOf(member)) {
-      tallies.acknowledged.add(name, interval.phase, false, startNs);
-      tallies.at(this.#division, index).of(name).addDropped(count, isStalled);
+    const all = this.#talliesOf(member);
+    for (const tallies of all) tallies.at(this.#division, index).of(name).addDropped(count, isStalled);
+    for (const acknowledged of [...all.map((one) => one.acknowledged), this.#sideOutages.of(interval, member)]) {
+      acknowledged?.add(name, interval.phase, false, startNs);
+      acknowledged?.addFlight(name, false, startNs, endNs);
     }
-    this.#sideOutages.add(interval, member, name, false, startNs);
     this.#sideTally(index, member, startNs, Infinity)?.of(name).addDropped(count, isStalled);
     return true;
   }
 
-  /** Finds the outages up to `untilNs`. Every operation that had ended by then must have been added. */
+  /** Finds the outages up to `untilNs`. Every operation that had begun by then must have been added. */
   settle(untilNs: number): void {
     for (const tallies of [this.total, ...this.places.values(), ...Object.values(this.sides), this.#sideOutages])
       tallies.settle(untilNs, this.#division);

@@ -46,14 +46,18 @@ function leaseOverrunOf({ leases, members, events, periods, hasAbandonedTtl }: O
     ttlSeconds: overrun.ttlSeconds,
     withoutQuorumNs: withoutQuorumNs(overrun, members, events),
     ...(hasAbandonedTtl && { isAskedFor: true }),
+    ...(leases.hasOverdue && { isUnended: true }),
     ...mainInterval(overrun, periods.intervals),
   };
 }
 
 function lostLeasesOf({ leases, disabled, periods }: ObservedRun): LostLeases | undefined {
-  const { lossCount: count, losses } = leases;
+  const { lossCount: count, losses, unansweredCount: unanswered } = leases;
   if (count === undefined) return undefined;
   const loss = losses.find((one) => !disabled.in([one]).includes(one.member));
-  if (loss === undefined) return { count };
-  return { count, unexpected: { member: loss.member, ...mainInterval(loss, periods.intervals) } };
+  return {
+    count,
+    ...(unanswered > 0 && { unanswered }),
+    ...(loss && { unexpected: { member: loss.member, ...mainInterval(loss, periods.intervals) } }),
+  };
 }

@@ -5,6 +5,8 @@ import { lengthOf, type Span } from "./intervals.ts";
 /** More than a plan can hold at once. Beyond it, the lease that has gone longest without a request is forgotten. */
 const LEASES_MAX = 120_000;
 const LOSSES_MAX = 1000;
+/** A leader looks for expired leases twice a second, so any lease may be found alive for a moment after its TTL. */
+const OVERDUE_NS = 2e9;
 
 interface KnownLease {
   readonly ttlSeconds: number;
@@ -12,6 +14,8 @@ interface KnownLease {
   renewal: Span;
   /** When the last keepalive ended, whatever its outcome. Absent until there has been one. */
   triedNs?: number;
+  /** Set once a lease that was never renewed has been found alive well after its TTL. */
+  isOverdue?: true;
 }
 
 /** From the end of a lease's TTL to the last request that found it alive. */
@@ -33,6 +37,18 @@ export class LeaseTallies {
   /** The first of those losses. */
   readonly losses: Loss[] = [];
 
+  /** Whether an overdue lease was never seen to expire. */
+  get hasOverdue(): boolean {
+    return [...this.#leases.values()].some(({ isOverdue }) => isOverdue);
+  }
+
+  /** The leases whose keepalives have failed for a whole TTL, and of which no response has said that they are gone. */
+  get unansweredCount(): number {
+    const isUnanswered = ({ ttlSeconds, renewal, triedNs = -Infinity }: KnownLease): boolean =>
+      triedNs > renewal.endNs + ttlSeconds * 1e9;
+    return [...this.#leases.values()].filter(isUnanswered).length;
+  }
+
   /** Takes the records in the order of the history. */
   add(record: LeaseRecord): void {
     const { lease: id, action, outcome, startNs, endNs } = record;
@@ -53,13 +69,15 @@ export class LeaseTallies {
   }
 
   /** Returns whether the lease may still exist. */
-  #addQuery({ ttlSeconds, renewal, triedNs }: KnownLease, { outcome, startNs, endNs }: LeaseRecord): boolean {
+  #addQuery(lease: KnownLease, { outcome, startNs, endNs }: LeaseRecord): boolean {
+    const { ttlSeconds, renewal, triedNs } = lease;
     // A keepalive that has timed out may still renew the lease later, so only leases without any have an overrun.
     if (outcome.kind !== "ok" || triedNs !== undefined) return true;
     const isAlive = outcome.ttlSeconds >= 0;
     const dueNs = renewal.endNs + ttlSeconds * 1e9;
     if (endNs < dueNs) return isAlive;
     const overrun = { startNs: dueNs, endNs: isAlive ? Math.max(dueNs, startNs) : dueNs, ttlSeconds };
+    if (lengthOf([overrun]) > OVERDUE_NS) lease.isOverdue = true;
     if (this.longestOverrun === undefined || lengthOf([overrun]) > lengthOf([this.longestOverrun]))
       this.longestOverrun = overrun;
     return isAlive;

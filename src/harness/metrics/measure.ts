@@ -16,6 +16,13 @@ export interface PlannedScope extends Omit<MetricName, "measure"> {
   readonly hasFaults: boolean;
 }
 
+/** A threshold that the value which was read has met. */
+export interface UpperLimit {
+  /** The last part of the metric's name. */
+  readonly measure: string;
+  readonly isMetBy: (value: number) => boolean;
+}
+
 export interface Measure {
   /** The heading of a column or a chart. */
   readonly label: string;
@@ -58,8 +65,11 @@ export interface Measure {
    * With `timeoutNs`, a latency counts each timeout as a request that took this long.
    */
   readonly read: (scope: Scope, measure: string, timeoutNs?: number) => Reading | undefined;
-  /** Why the true value may be higher than the one that was read, and so meets no upper limit; otherwise null. */
-  readonly whyLowerBound?: (scope: Scope) => string | null;
+  /**
+   * Why the true value may be higher than the one that was read, and so meets no upper limit; otherwise null. A doubt
+   * that matters only for some limits is stated only for a `threshold` with such a limit.
+   */
+  readonly whyLowerBound?: (scope: Scope, threshold?: UpperLimit) => string | null;
   /** Why the value covers only a part of what happened, and so meets no limit of either kind; otherwise null. */
   readonly whyIncomplete?: (scope: Scope) => string | null;
   /** Why the true value may lie on either side of the one that was read, which so misses no limit; otherwise null. */

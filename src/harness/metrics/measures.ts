@@ -5,6 +5,7 @@
 
 import { sum } from "../../base/sum.ts";
 import { type CostMetric, splitCostMetric } from "../model/costs.ts";
+import { plural } from "../model/format.ts";
 import { RISE_BASE_MIN_BYTES } from "../model/growth.ts";
 import { percentileOf, STANDARD_PERCENTILES, splitMetricName, WHOLE_RUN } from "../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
@@ -13,9 +14,17 @@ import { hasRestore } from "../model/restore.ts";
 import { APP_MEASURES, type AppMeasureName, needing } from "./app-measures.ts";
 import { costMeasureOf } from "./cost-measures.ts";
 import { canShowGrowth, GROWTH_NEEDS } from "./growth.ts";
+import {
+  catchUpText,
+  missingEventsText,
+  outageText,
+  recoveryText,
+  unfinishedText,
+  unreadMemoryText,
+  unscrapedText,
+} from "./lower-bounds.ts";
 import type { Measure, PlannedScope } from "./measure.ts";
 import {
-  missingEventsText,
   readCpu,
   readGrowth,
   readLatency,
@@ -24,7 +33,6 @@ import {
   readThroughput,
   readUntimedErrors,
   shareOf,
-  unfinishedText,
 } from "./readings.ts";
 import { type Scope, sentOf } from "./scopes.ts";
 import { hasWarmTime } from "./warm-up.ts";
@@ -168,7 +176,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     ...LATENCY,
     label: "max",
     definition: "The latency of the slowest successful request.",
-    whyLowerBound: (scope) => missingEventsText(scope) ?? unfinishedText(scope),
+    whyLowerBound: (scope, threshold) => missingEventsText(scope, threshold) ?? unfinishedText(scope),
     aggregation: "maximum",
     overRuns: "worst",
   },
@@ -179,16 +187,15 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     subjects: ["request", "class"],
     label: "outage",
     definition:
-      "The longest time in which none of the subject's requests succeeded. A success through any member ends it, unless the subject names a member or a site. It counts in full in every interval that it overlaps. Phases without such requests and idle steps of a ramp do not count, but the wait for a restore does. Open loops only.",
+      "The longest time in which none of the subject's requests succeeded, and one failed, was dropped or waited long. A success through any member ends it, unless the subject names a member or a site. It counts in full in every interval that it overlaps. Phases without such requests and idle steps of a ramp do not count, but the wait for a restore does. Open loops only.",
     aggregation: "maximum",
     revision: 2,
     overRuns: "worst",
     isPlanned: ({ phases }) => phases.some(({ loop }) => loop.kind === "open"),
     read: ({ outage }) => outage && { value: outage.ns, samples: outage.requests },
-    whyLowerBound: ({ what, side }) =>
-      side?.outagesUntilHeal?.some((subject) => subject === (what === "request" ? "requests" : what))
-        ? "the outage lasted until the heal"
-        : null,
+    whyLowerBound: outageText,
+    // One failed request among sparse ones makes a whole gap an outage.
+    floor: 100e6,
   },
   staleness: {
     ...TIME,
@@ -263,6 +270,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     isEtcdGauge: true,
     isComparable: true,
     read: ({ interval }) => ({ value: interval?.dbBytes }),
+    whyLowerBound: unscrapedText,
     scraped: "always",
   },
   memory: {
@@ -278,6 +286,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
       if (place !== undefined) return { value: peakBytes };
       return interval?.memory && { value: interval.memory.peakBytes, samples: interval.memory.readings };
     },
+    whyLowerBound: unreadMemoryText,
     scraped: "without-os",
   },
   "memory-growth": {
@@ -287,6 +296,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
       "The rise per hour of the resident set of the member in which it is steepest, or of faultline itself. It is fitted between restarts, after a warm-up.",
     unit: "bytes-per-hour",
     subjects: ["member", "harness"],
+    whyLowerBound: unreadMemoryText,
     scraped: "without-os",
   },
   "memory-rise": {
@@ -298,6 +308,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     // A healthy heap wanders by tens of megabytes.
     floor: 0.2,
     read: readMemoryRise,
+    whyLowerBound: unreadMemoryText,
     scraped: "without-os",
   },
   "open-files-growth": {
@@ -305,6 +316,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     label: "growth of open files",
     definition: "The steepest rise per hour of any member's open file descriptors, which include its sockets.",
     unit: "count-per-hour",
+    whyLowerBound: unscrapedText,
     scraped: "always",
   },
   "watchers-growth": {
@@ -312,6 +324,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     label: "growth of watchers",
     definition: "The steepest rise per hour of the number of watchers that any member reported.",
     unit: "count-per-hour",
+    whyLowerBound: unscrapedText,
     isEtcdGauge: true,
     scraped: "always",
   },
@@ -321,6 +334,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     definition:
       "The steepest rise per hour of the bytes in use in any member's database, at the lowest point of each compaction cycle. Without compactions, every reading counts.",
     unit: "bytes-per-hour",
+    whyLowerBound: unscrapedText,
     isEtcdGauge: true,
     scraped: "always",
   },
@@ -364,6 +378,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     definition:
       "The longest time after its TTL at which a lease that was never renewed was still found alive. It needs the abandoned leases of the workload `leases`.",
     read: ({ run }) => ({ value: run.leaseOverrun?.durationNs }),
+    whyLowerBound: ({ run }) => (run.leaseOverrun?.isUnended ? "an overdue lease was never seen to expire" : null),
   },
   "lost-leases": {
     ...EPISODE,
@@ -373,29 +388,35 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     unit: "count",
     aggregation: "sum",
     read: ({ run }) => ({ value: run.lostLeases?.count }),
+    whyLowerBound: ({ run: { lostLeases } }) =>
+      lostLeases?.unanswered === undefined
+        ? null
+        : `the keepalives of ${plural(lostLeases.unanswered, "lease")} were still failing after a whole TTL`,
   },
   "catch-up": {
     ...EPISODE,
     label: "catch-up",
     definition:
-      "The longest time from a heal until a member had applied what the others had, to within 1 s. Time in which another fault was active does not count.",
+      "The longest time from any heal until a member had applied what the others had, to within 1 s. Time in which another fault held that member back does not count, but time under a mere delay does.",
+    revision: 2,
     subjects: ["member"],
     isPlanned: ({ plan }) => plan.faults.length > 0,
     needs: "a fault",
     read: ({ run }) => ({ value: run.catchUp?.durationNs }),
-    whyLowerBound: ({ run }) =>
-      run.catchUp?.stillBehind === undefined ? null : `${run.catchUp.stillBehind} was still behind when the load ended`,
+    whyLowerBound: catchUpText,
   },
   recovery: {
     ...TIME,
     label: "recovery",
     definition:
-      "The time from the last heal until every shape of request succeeded again through every member, which includes the clients' reconnection.",
+      "The longest time from any heal until every shape of request succeeded again through every member, which includes the clients' reconnection. Time in which another fault kept a member from serving does not count for it, but time under a mere delay does.",
+    revision: 2,
     aggregation: "single value",
     subjects: ["request"],
     only: "run",
     isPlanned: ({ plan }) => plan.faults.length > 0,
     read: ({ run }) => ({ value: run.recoveryNs }),
+    whyLowerBound: recoveryText,
   },
   degradation: {
     ...TIME,

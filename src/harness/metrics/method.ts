@@ -2,7 +2,7 @@
 
 import { seriesOriginOf } from "../model/build.ts";
 import { splitMetricName } from "../model/metric.ts";
-import type { Phase, Plan } from "../model/plan.ts";
+import { occurrencesOf, type Phase, type Plan, type PlannedFault } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
 import type { SuiteMetric } from "../model/suite-run.ts";
 import { isWorkloadSubject } from "../model/timings.ts";
@@ -44,6 +44,7 @@ export function isMeasuredAlike(metric: string, a: MeasuredRun, b: MeasuredRun):
   const second = b.samples.environment;
   const runs = [a, b];
   if (first.path !== second.path && runs.some(({ plan }) => dependsOnPath(metric, plan))) return false;
+  if (countsFromHeals(metric) && a.samples.lacksEarlierHeals !== b.samples.lacksEarlierHeals) return false;
   return first.latencyRevision === second.latencyRevision || !runs.some((run) => isOpenLoopLatency(metric, run));
 }
 
@@ -53,9 +54,23 @@ function revisionOf(metric: string, run: MeasuredRun): number | undefined {
   // Leaving out idle steps has changed no outage of a plan that has none.
   if (measure === MEASURES.outage && run.plan.phases.every((phase) => scheduledTime(phase, 0) === null))
     return undefined;
+  // With one heal, the worst recovery is that from the last, and no other fault can hold a member back.
+  if (countsFromHeals(metric) && !healsSeveralTimes(run.plan)) return undefined;
   // A slice lasts until its last response, so counting by completion time has not changed its throughput.
   const isSliced = phaseOf(metric, run)?.slices !== undefined;
   return measure === MEASURES.throughput && isSliced ? undefined : measure?.revision;
+}
+
+function countsFromHeals(metric: string): boolean {
+  return measureOf(metric) === MEASURES.recovery || measureOf(metric) === MEASURES["catch-up"];
+}
+
+/** A nemesis injects and heals faults of its own. */
+function healsSeveralTimes({ phases, faults }: Plan): boolean {
+  const isRepeated = (planned: PlannedFault): boolean =>
+    planned.fault.kind === "nemesis" ||
+    phases.some(({ name, durationMs }) => name === planned.phase && occurrencesOf(planned, durationMs) > 1);
+  return faults.length > 1 || faults.some(isRepeated);
 }
 
 /** Closed loops and workloads have no scheduled starts, and a watch's lag counts from the put's response. */

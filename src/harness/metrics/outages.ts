@@ -1,11 +1,12 @@
-/** Finds outages: the longest gaps between successful operations. */
+/** Finds outages: the longest gaps between successful operations in which one failed, was dropped or waited long. */
 import { assert } from "../../base/assert.ts";
 import { getOrAdd } from "../../base/get-or-add.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
 import { IntColumn } from "../history/numbers.ts";
+import { LONG_WAIT_MIN_NS, longWaitNs } from "../model/long-wait.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../model/operations.ts";
 import type { Phase } from "../model/plan.ts";
-import type { Outage } from "../model/samples.ts";
+import type { Outage, OutageSubject, RequestOutages } from "../model/samples.ts";
 import { HEALING_NS } from "../model/sides.ts";
 import { isWithin, lengthOf, type Span } from "./intervals.ts";
 import type { Division, LoadedTime } from "./periods.ts";
@@ -14,12 +15,52 @@ import { SpanSet } from "./span-set.ts";
 /** The operations of which any success ends an outage. */
 type Subject = OperationClass | "writes" | "requests";
 
-/** An outage of requests that exist only during a fault. */
-export interface BoundedOutage {
-  readonly subject: OperationClass | "requests";
-  readonly lengthNs: number;
-  /** Whether only the heal ended it, which makes it a lower bound. */
+/** Failures that are closer than this are kept as one span. */
+const FAILURES_APART_NS = 1e6;
+/**
+ * This many failures after the last success, over this long, show an outage that had not ended. Fewer may just have
+ * gone to a member that was down while the others served.
+ */
+const UNENDED_FAILURES = 8;
+const UNENDED_MIN_NS = 250e6;
+
+/** The time between two successes. It is idle, and no outage, if no request failed, was dropped or waited long. */
+interface Gap extends Span {
+  readonly isIdle: boolean;
+}
+
+/** The longest outage and the longest idle gap of a subject in some intervals. */
+export interface LongestGaps {
+  readonly subject: OutageSubject;
+  /** 0 if there was none. */
+  readonly outageNs: number;
+  readonly idleNs: number;
+  /** Whether only the heal ended the outage, which makes it a lower bound. */
   readonly isUntilHeal: boolean;
+  /** Whether an outage had not ended when the load did. */
+  readonly isUnended: boolean;
+}
+
+/** The fields of a summary. Several entries of one subject count as their longest. */
+export function requestOutagesOf(all: readonly LongestGaps[]): RequestOutages {
+  const longestNs: Partial<Record<OutageSubject, number>> = {};
+  const idleGapsNs: Partial<Record<OutageSubject, number>> = {};
+  for (const { subject, outageNs } of all) longestNs[subject] = Math.max(longestNs[subject] ?? 0, outageNs);
+  for (const { subject, idleNs } of all)
+    if (idleNs > (idleGapsNs[subject] ?? (longestNs[subject] as number))) idleGapsNs[subject] = idleNs;
+  const { requests: outageNs, ...outagesNs } = longestNs;
+  const subjectsThat = (flag: "isUntilHeal" | "isUnended"): readonly OutageSubject[] => [
+    ...new Set(all.flatMap((one) => (one[flag] ? one.subject : []))),
+  ];
+  const outagesUntilHeal = subjectsThat("isUntilHeal");
+  const unendedOutages = subjectsThat("isUnended");
+  return {
+    outagesNs,
+    ...(outageNs !== undefined && { outageNs }),
+    ...(Object.keys(idleGapsNs).length > 0 && { idleGapsNs }),
+    ...(outagesUntilHeal.length > 0 && { outagesUntilHeal }),
+    ...(unendedOutages.length > 0 && { unendedOutages }),
+  };
 }
 
 interface ClassAcknowledgements {
@@ -28,6 +69,11 @@ interface ClassAcknowledgements {
   /** The completion times that have not been settled. */
   instants: IntColumn;
   count: number;
+  /** When requests were in flight that then succeeded after a wait, and those that failed. They are not settled. */
+  waits: Span[];
+  failures: Span[];
+  /** The latest starts of failed requests, in ascending order. */
+  readonly lastFailedNs: number[];
 }
 
 /** Takes the completion times of successful open-loop operations, and keeps the gaps that may be an outage. */
@@ -36,20 +82,42 @@ export class Acknowledgements {
   readonly #gaps = new Map<Subject, Gaps>();
 
   add(name: OperationClass, phase: Phase, isOk: boolean, endNs: number): void {
-    const own = getOrAdd(this.#byClass, name, () => ({
-      sentIn: new Map<Phase, number>(),
-      instants: new IntColumn(),
-      count: 0,
-    }));
+    const own = this.#of(name);
     own.sentIn.set(phase, Math.max(own.sentIn.get(phase) ?? -Infinity, isOk ? endNs : -Infinity));
     if (isOk) own.instants.set(own.count++, endNs);
   }
 
-  /** Reduces the successes up to `untilNs`, which must all have been added, to their longest gaps. */
+  /** Notes for how long a request was in flight. A dropped request is a failure. */
+  addFlight(name: OperationClass, isOk: boolean, startNs: number, endNs: number): void {
+    if (isOk && endNs - startNs < LONG_WAIT_MIN_NS) return;
+    const { waits, failures, lastFailedNs } = this.#of(name);
+    const spans = isOk ? waits : failures;
+    const last = spans.at(-1);
+    const reachNs = isOk ? 0 : FAILURES_APART_NS;
+    if (last === undefined || startNs < last.startNs || startNs > last.endNs + reachNs) spans.push({ startNs, endNs });
+    else if (endNs > last.endNs) spans[spans.length - 1] = { startNs: last.startNs, endNs };
+    if (isOk) return;
+    lastFailedNs.splice(
+      partitionPoint(lastFailedNs, (atNs) => atNs <= startNs),
+      0,
+      startNs,
+    );
+    if (lastFailedNs.length > UNENDED_FAILURES) lastFailedNs.shift();
+  }
+
+  /** Reduces the time up to `untilNs` to its longest gaps. Every request that began by then must have been added. */
   settle(untilNs: number, division: Division): void {
-    for (const subject of [...this.#byClass.keys(), "writes", "requests"] as const)
-      getOrAdd(this.#gaps, subject, () => new Gaps()).add(this.#sortedInstants(subject), untilNs, division);
+    for (const subject of [...this.#byClass.keys(), "writes", "requests"] as const) {
+      const classes = this.#classesOf(subject);
+      const flights = {
+        waits: classes.flatMap(({ waits }) => waits),
+        failures: classes.flatMap(({ failures }) => failures),
+      };
+      getOrAdd(this.#gaps, subject, () => new Gaps()).add(this.#sortedInstants(subject), flights, untilNs, division);
+    }
     for (const own of this.#byClass.values()) {
+      own.waits = own.waits.filter(({ endNs }) => endNs > untilNs);
+      own.failures = own.failures.filter(({ endNs }) => endNs > untilNs);
       const { instants, count } = own;
       own.instants = new IntColumn();
       own.count = 0;
@@ -57,61 +125,106 @@ export class Acknowledgements {
     }
   }
 
-  /** The length of the longest outage of each class that was sent. */
-  outagesIn(spans: readonly Span[], phases: readonly LoadedTime[]): Partial<Record<OperationClass, number>> {
-    const entries = [...this.#byClass.keys()].flatMap((name) => {
-      const longest = this.outage(name, spans, phases);
-      return longest === null ? [] : [[name, longest.endNs - longest.startNs]];
+  /**
+   * The longest settled gaps of each class that was sent, and of all requests, that overlap one of the spans. Those
+   * must cover whole groups of intervals. `untilHeal` are the subjects whose outage only a heal ended.
+   */
+  gapsIn(
+    spans: readonly Span[],
+    phases: readonly LoadedTime[],
+    untilHeal: readonly OutageSubject[] = [],
+  ): readonly LongestGaps[] {
+    return [...this.#byClass.keys(), "requests" as const].flatMap((subject) => {
+      const longest = this.#longestIn(subject, spans, phases);
+      if (longest === null) return [];
+      const { outage, idleNs, isUnended } = longest;
+      const outageNs = outage === null ? 0 : lengthOf([outage]);
+      return { subject, outageNs, idleNs, isUntilHeal: outageNs > 0 && untilHeal.includes(subject), isUnended };
     });
-    return Object.fromEntries(entries);
   }
 
-  /**
-   * The longest settled gap between the subject's successes that overlaps one of the spans, which must cover whole
-   * groups of intervals. Only the time in which the subject was being sent counts. Returns null if none of it overlaps
-   * a span.
-   */
+  /** The subject's longest outage among those of `gapsIn`; null if it had none. */
   outage(subject: Subject, spans: readonly Span[], phases: readonly LoadedTime[]): Outage | null {
+    return this.#longestIn(subject, spans, phases)?.outage ?? null;
+  }
+
+  /** Only the time in which the subject was being sent counts. Returns null if none of it overlaps a span. */
+  #longestIn(
+    subject: Subject,
+    spans: readonly Span[],
+    phases: readonly LoadedTime[],
+  ): (Pick<LongestGaps, "idleNs" | "isUnended"> & { readonly outage: Outage | null }) | null {
     const sending = this.#sendingTime(subject, phases);
     const first = sending.spans[0];
     const last = sending.spans.at(-1);
-    if (first === undefined || last === undefined) return null;
+    const gaps = this.#gaps.get(subject);
     const wanted = new SpanSet(spans.filter((span) => sending.overlaps(span)));
+    if (first === undefined || last === undefined || gaps === undefined || wanted.spans.length === 0) return null;
     // A request that outlasts the load still shows an outage until it succeeds.
     const counted = new SpanSet([...sending.spans, { startNs: last.endNs, endNs: Infinity }]);
     const lost = new SpanSet(phases.filter(({ isClusterLost }) => isClusterLost));
     let longest: Outage = { startNs: 0, endNs: 0 };
-    for (const gap of this.#gaps.get(subject)?.between(first.startNs, last.endNs) ?? []) {
-      const longestNs = longest.endNs - longest.startNs;
+    let idleNs = 0;
+    for (const gap of gaps.between(first.startNs, last.endNs)) {
+      // No request is sent while the next phase waits for a restore, but none could have succeeded.
+      const isIdle = gap.isIdle && !lost.overlaps(gap);
+      const longestNs = isIdle ? idleNs : longest.endNs - longest.startNs;
       if (gap.endNs - gap.startNs <= longestNs || !wanted.overlaps(gap)) continue;
       const parts = counted.partsIn(gap);
       const lengthNs = lengthOf(parts);
       if (lengthNs <= longestNs) continue;
+      if (isIdle) {
+        idleNs = lengthNs;
+        continue;
+      }
       const [head, tail] = [parts[0], parts.at(-1)] as [Span, Span];
       // An outage that a time without load divides is placed at its longer end. A restore's time without load comes at
       // the end of its gap, while members rejoin.
       const startNs = lost.overlaps(gap) || lengthOf([head]) > lengthOf([tail]) ? head.startNs : tail.endNs - lengthNs;
       longest = { startNs, endNs: startNs + lengthNs };
     }
-    return longest.endNs === 0 ? null : longest;
+    const unended = gaps.unendedAt(
+      last.endNs,
+      this.#classesOf(subject).flatMap(({ lastFailedNs }) => lastFailedNs),
+    );
+    const isUnended = unended !== null && wanted.overlaps(unended);
+    return { outage: longest.endNs === 0 ? null : longest, idleNs, isUnended };
   }
 
   /**
-   * The longest outages that overlap the spans, for requests that exist only during `times`. An outage ends with its
-   * time, so those of a fault that repeats do not add up.
+   * Like `gapsIn`, for requests that exist only during `times`. An outage ends with its time, so those of a fault that
+   * repeats do not add up.
    */
-  outagesWithin(spans: readonly Span[], times: readonly LoadedTime[]): readonly BoundedOutage[] {
+  gapsWithin(spans: readonly Span[], times: readonly LoadedTime[]): readonly LongestGaps[] {
     const wanted = new SpanSet(spans);
     return [...this.#byClass.keys(), "requests" as const].flatMap((subject) => {
       const sending = this.#sendingTime(subject, times);
       const gaps = this.#gaps.get(subject)?.between(-Infinity, Infinity) ?? [];
-      const [longest] = gaps
-        .flatMap((gap) => sending.partsIn(gap))
+      const parts = gaps
+        .flatMap((gap) => sending.partsIn(gap).map((part) => ({ ...part, isIdle: gap.isIdle })))
         .filter((part) => wanted.overlaps(part) && part.endNs > part.startNs)
         .sort((a, b) => lengthOf([b]) - lengthOf([a]));
-      if (longest === undefined) return [];
-      return { subject, lengthNs: lengthOf([longest]), isUntilHeal: lastsUntilHeal(longest, sending) };
+      if (parts.length === 0) return [];
+      const outage = parts.find(({ isIdle }) => !isIdle);
+      return {
+        subject,
+        outageNs: outage === undefined ? 0 : lengthOf([outage]),
+        idleNs: lengthOf(parts.filter(({ isIdle }) => isIdle).slice(0, 1)),
+        isUntilHeal: outage !== undefined && lastsUntilHeal(outage, sending),
+        isUnended: false,
+      };
     });
+  }
+
+  #of(name: OperationClass): ClassAcknowledgements {
+    return getOrAdd(this.#byClass, name, () => ({
+      sentIn: new Map<Phase, number>(),
+      instants: new IntColumn(),
+      count: 0,
+      waits: [],
+      failures: [],
+      lastFailedNs: [],
+    }));
   }
 
   /** A ramp's idle step counts only while an earlier request, which then succeeded, was waiting. */
@@ -152,48 +265,81 @@ function lastsUntilHeal(outage: Span, faults: SpanSet): boolean {
   return outage.endNs >= fault.endNs - HEALING_NS && lengthOf([outage]) > lengthOf([fault]) / 2;
 }
 
-/** The gaps between one subject's successes. Of those in the same groups of intervals, it keeps the longest. */
+/**
+ * The gaps between one subject's successes. Of those in the same groups of intervals, it keeps the longest outage and
+ * the longest idle one.
+ */
 class Gaps {
-  readonly #longest = new Map<string, Span>();
-  readonly #others: Span[] = [];
+  readonly #longest = new Map<string, Gap>();
+  readonly #others: Gap[] = [];
   /** The last settled success, and the first known one after it. */
   #lastNs = -Infinity;
   #nextNs: number | undefined;
+  /** Whether a settled failure has ended since `#lastNs`. */
+  #hasFailedSince = false;
+  #isLastIdle = true;
 
-  add(sortedInstants: Float64Array, untilNs: number, division: Division): void {
+  add(
+    sortedInstants: Float64Array,
+    { waits, failures }: Pick<ClassAcknowledgements, "waits" | "failures">,
+    untilNs: number,
+    division: Division,
+  ): void {
     // The latest intervals may have joined a group since the last call.
     const earlier = [...this.#longest.values()].sort((a, b) => a.startNs - b.startNs);
     this.#longest.clear();
     for (const gap of earlier) this.#keep(gap, division);
+    const waiting = new SpanSet(waits);
+    const failing = new SpanSet(failures);
+    const isIdleBetween = (startNs: number, endNs: number): boolean => {
+      if (this.#hasFailedSince || failing.touches(startNs, endNs)) return false;
+      if (endNs - startNs < LONG_WAIT_MIN_NS) return true;
+      // Every request that waits in a gap and then succeeds does so until its end, so their union is the longest wait.
+      return lengthOf(waiting.partsIn({ startNs, endNs })) < longWaitNs(endNs - startNs);
+    };
     const count = partitionPoint(sortedInstants, (instant) => instant <= untilNs);
-    // Nearly every gap is shorter than an earlier one in its interval, which two comparisons show.
+    // Nearly every gap is shorter than an earlier one of its kind in its interval, which two comparisons show.
     let intervalEndNs = -Infinity;
-    let longestNs = 0;
+    const longestNs = { idle: 0, outage: 0 };
     for (const endNs of sortedInstants.subarray(0, count)) {
       const startNs = this.#lastNs;
+      const isIdle = isIdleBetween(startNs, endNs);
+      const kind = isIdle ? "idle" : "outage";
       this.#lastNs = Math.max(startNs, endNs);
-      if (endNs <= intervalEndNs && endNs - startNs <= longestNs) continue;
-      const isComparable = this.#keep({ startNs, endNs }, division);
-      longestNs = isComparable && endNs <= intervalEndNs ? endNs - startNs : 0;
+      this.#hasFailedSince = false;
+      if (endNs <= intervalEndNs && endNs - startNs <= longestNs[kind]) continue;
+      const isComparable = this.#keep({ startNs, endNs, isIdle }, division);
+      if (isComparable && endNs <= intervalEndNs) longestNs[kind] = endNs - startNs;
+      else longestNs.idle = longestNs.outage = 0;
       intervalEndNs = division.intervals[division.latestAt(endNs)]?.endNs ?? -Infinity;
     }
     this.#nextNs = sortedInstants[count];
+    this.#hasFailedSince ||= failures.some(({ endNs }) => endNs >= this.#lastNs && endNs <= untilNs);
+    this.#isLastIdle = isIdleBetween(this.#lastNs, this.#nextNs ?? Infinity);
   }
 
   /** The gaps of a load that ran from `fromNs` to `untilNs`, with those before its first and after its last success. */
-  between(fromNs: number, untilNs: number): readonly Span[] {
+  between(fromNs: number, untilNs: number): readonly Gap[] {
     const gaps = [
       ...this.#longest.values(),
       ...this.#others,
-      { startNs: this.#lastNs, endNs: this.#nextNs ?? untilNs },
+      { startNs: this.#lastNs, endNs: this.#nextNs ?? untilNs, isIdle: this.#isLastIdle },
     ];
     return gaps
       .map((gap) => (gap.startNs < fromNs ? { ...gap, startNs: fromNs } : gap))
       .sort((a, b) => a.startNs - b.startNs);
   }
 
+  /** The outage that had not ended when the load did, at `endNs`; null if there was none. */
+  unendedAt(endNs: number, lastFailedNs: readonly number[]): Span | null {
+    if (this.#nextNs !== undefined || endNs - this.#lastNs < UNENDED_MIN_NS) return null;
+    const needed = this.#lastNs === -Infinity ? 1 : UNENDED_FAILURES;
+    const failedSince = lastFailedNs.filter((startNs) => startNs >= this.#lastNs);
+    return failedSince.length >= needed ? { startNs: this.#lastNs, endNs } : null;
+  }
+
   /** Returns whether all of the gap counts, so that a shorter one in the same intervals can be dropped. */
-  #keep(gap: Span, { intervals, groups }: Division): boolean {
+  #keep(gap: Gap, { intervals, groups }: Division): boolean {
     const from = partitionPoint(intervals, ({ endNs }) => endNs <= gap.startNs);
     const to = partitionPoint(intervals, ({ startNs }) => startNs < gap.endNs) - 1;
     const first = intervals[from];
@@ -209,7 +355,7 @@ class Gaps {
       this.#others.push(gap);
       return false;
     }
-    const key = `${groups[from]} ${groups[to]}`;
+    const key = `${groups[from]} ${groups[to]} ${gap.isIdle}`;
     const rival = this.#longest.get(key);
     if (rival === undefined || lengthOf([gap]) > lengthOf([rival])) this.#longest.set(key, gap);
     return true;

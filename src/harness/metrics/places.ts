@@ -2,11 +2,12 @@
 
 import { sum } from "../../base/sum.ts";
 import { memberCount, memberNames, type Plan } from "../model/plan.ts";
-import { hasMeasuredRequests, type PlaceSummary, type SideSummary } from "../model/samples.ts";
+import { hasMeasuredRequests, type OutageSubject, type PlaceSummary, type SideSummary } from "../model/samples.ts";
 import type { Side } from "../model/sides.ts";
 import { siteOf } from "../model/topology.ts";
 import { IntervalTallies } from "./interval-tallies.ts";
 import type { Interval } from "./intervals.ts";
+import { requestOutagesOf } from "./outages.ts";
 import type { Division } from "./periods.ts";
 import type { ReceivedEvents } from "./received-events.ts";
 import type { SideOutages } from "./side-outages.ts";
@@ -42,12 +43,13 @@ export class Place extends IntervalTallies {
     this.name = name;
   }
 
-  /** Returns null if the place had no request in the intervals. */
+  /** Returns null if the place had no request in the intervals. `untilHeal` is as for `Acknowledgements.gapsIn`. */
   summary(
     intervals: readonly Interval[],
     division: Division,
     percentiles: readonly number[],
     throttling?: Throttling,
+    untilHeal?: readonly OutageSubject[],
   ): PlaceSummary | null {
     const summaries = this.sum(intervals).summariesIn(intervals, percentiles, throttling);
     if (!hasMeasuredRequests(summaries)) return null;
@@ -59,13 +61,11 @@ export class Place extends IntervalTallies {
     );
     const loaded = [...own, ...lost];
     const open = intervals.filter(isLoaded);
-    const outage = this.acknowledged.outage("requests", open, loaded);
     return {
       name: this.name,
       members: this.members.toSorted(),
       ...summaries,
-      outagesNs: this.acknowledged.outagesIn(open, loaded),
-      ...(outage === null ? {} : { outageNs: outage.endNs - outage.startNs }),
+      ...requestOutagesOf(this.acknowledged.gapsIn(open, loaded, untilHeal)),
     };
   }
 }

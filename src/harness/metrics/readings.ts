@@ -1,7 +1,6 @@
 /** Reads the values of measures from a run's samples, for the rows of the table of measures that need several steps. */
 
 import { sum } from "../../base/sum.ts";
-import { formatDuration, plural } from "../model/format.ts";
 import { riseShare } from "../model/growth.ts";
 import { type Metric, WHOLE_RUN } from "../model/metric.ts";
 import type { ValueQualifier } from "../model/qualifiers.ts";
@@ -51,18 +50,6 @@ export function readLatency({ population, interval }: Scope, measure: string, ti
     : limitOf(interval);
   if (timeoutNs === undefined) return { value: latenciesOf(latency).get(measure), samples: latency.count, qualifier };
   return { value: latencyWithTimeouts(measure, population, timeoutNs), samples: latency.count + timeouts, qualifier };
-}
-
-export function missingEventsText({ subject, side }: Scope): string | null {
-  if (subject !== "watch" || side?.missingEvents === undefined) return null;
-  return `${plural(side.missingEvents, "event")} never arrived, or too late to measure`;
-}
-
-/** The end of a phase is most likely to cut the slowest request short, which must not leave a low maximum. */
-export function unfinishedText({ what, population }: Scope): string | null {
-  const { unfinishedNs = 0, latency } = population ?? {};
-  if (unfinishedNs <= (latency?.maxNs ?? 0)) return null;
-  return `the slowest ${what} was cut short after ${formatDuration(unfinishedNs)}`;
 }
 
 /** Stalls of the host are no caveat, because thresholds and series already account for them. */

@@ -11,10 +11,12 @@ import { OPERATIONS, type OperationClass } from "../model/operations.ts";
 import type { Phase } from "../model/plan.ts";
 import type { Timing } from "../model/timings.ts";
 import { DivisionTallies } from "./division-tallies.ts";
+import { FailedFailovers } from "./failed-failovers.ts";
 import { forEachFanOut } from "./fan-outs.ts";
 import { HealthyTime } from "./healthy.ts";
 import type { Span } from "./intervals.ts";
 import { LeaseTallies } from "./lease-tallies.ts";
+import { obstaclesOf } from "./obstacles.ts";
 import { Periods } from "./periods.ts";
 import type { RecentPuts } from "./puts.ts";
 import { Recovery } from "./recovery.ts";
@@ -70,6 +72,7 @@ export class RunTallies {
   readonly timeline: TimelineTallies = new TimelineTallies();
   readonly successes: SuccessCounts = new SuccessCounts();
   readonly recovery: Recovery = new Recovery();
+  readonly failedFailovers: FailedFailovers = new FailedFailovers();
   readonly leases: LeaseTallies = new LeaseTallies();
   /** Absent in runs of earlier versions, which have no account. */
   account: readonly ShapeTotal[] | undefined;
@@ -91,7 +94,9 @@ export class RunTallies {
     this.healthy.cover(this.healthyTimeIn(periods, run), stalled, throttled);
     this.series.cover(periods.charted);
     this.timeline.cover(periods.measured);
-    this.recovery.cover(run.events);
+    const obstacles = obstaclesOf(this.settings.members ?? [], run.events);
+    this.recovery.cover(run.events, obstacles);
+    this.failedFailovers.cover(run.events, obstacles);
   }
 
   /** Empty if the run does not measure the interval. */
@@ -112,6 +117,7 @@ export class RunTallies {
       this.recovery.add(request);
       const tally = this.named.addScheduled(request);
       const healthyTally = this.healthy.addScheduled(request);
+      if (tally !== null) this.failedFailovers.add(request);
       if (tally === null || request.outcome !== "ok") continue;
       this.successes.add(request.endNs);
       this.named.addCompleted(request);
@@ -166,7 +172,7 @@ export class RunTallies {
     }
   }
 
-  /** Finds the outages up to `untilNs`. Every operation that had ended by then must have been added. */
+  /** Finds the outages up to `untilNs`. Every operation that had begun by then must have been added. */
   settle(untilNs: number): void {
     this.named.settle(untilNs);
     this.healthy.settle(untilNs);

@@ -54,7 +54,7 @@ export class SamplesAccumulator {
   readonly #tallies: RunTallies;
   readonly #puts: RecentPuts;
   readonly #watchLag: WatchLag;
-  readonly #held: MeasuredSegment[] = [];
+  readonly #held: (MeasuredSegment & { readonly earliestNs: number })[] = [];
   #countedNs = 0;
 
   constructor(settings: SamplesSettings) {
@@ -66,12 +66,13 @@ export class SamplesAccumulator {
   add(segment: MeasuredSegment): void {
     this.#puts.add(segment.operations, segment.untilNs);
     this.#watchLag.addPuts(segment.operations);
-    this.#held.push(segment);
+    this.#held.push({ ...segment, earliestNs: earliestStartNs(segment.operations) });
     const due = this.#held.findIndex(({ untilNs }) => untilNs > segment.untilNs - HELD_NS);
     if (due === 0) return;
     this.#tallies.cover(segment, segment.untilNs);
     this.#count(this.#held.splice(0, due));
-    this.#tallies.settle(this.#tallies.latestStartNs);
+    // A request of a later segment may have waited in a gap of these, which makes that gap an outage.
+    this.#tallies.settle(Math.min(this.#tallies.latestStartNs, ...this.#held.map(({ earliestNs }) => earliestNs)));
   }
 
   /** The samples of a run that goes on. They end with the last segment that has been counted. */
@@ -101,4 +102,10 @@ export class SamplesAccumulator {
       this.#countedNs = untilNs;
     }
   }
+}
+
+function earliestStartNs({ length, intendedNs }: Operations): number {
+  let earliestNs = Infinity;
+  for (let row = 0; row < length; row++) earliestNs = Math.min(earliestNs, intendedNs.get(row));
+  return earliestNs;
 }

@@ -6,6 +6,7 @@ import { OPERATION_CLASSES } from "../model/operations.ts";
 import {
   type IntervalSummary,
   type LatencySummary,
+  type OutageSubject,
   type RequestMeasurements,
   type RequestSummary,
   type Samples,
@@ -36,13 +37,22 @@ export type Staleness = Pick<Verdict, "staleness" | "stretchStaleness" | "sideSt
 /** The requests, or watch events, that a latency is measured on. Events have no throughput. */
 export type Population = Omit<RequestSummary, "perSecond"> & { readonly perSecond?: number };
 
+/** One subject's part of `RequestOutages`, and the number of its requests. */
+interface ScopeOutage {
+  readonly ns: number | undefined;
+  readonly requests: number;
+  readonly idleNs?: number | undefined;
+  readonly isUntilHeal?: boolean;
+  readonly isUnended?: boolean;
+}
+
 /** What a run observed of one subject in one interval: a metric's name without its measure, and the data for it. */
 export interface Scope extends Omit<MetricName, "measure"> {
   readonly subject: MeasureSubject;
   readonly run: Samples;
   readonly interval: IntervalSummary | undefined;
   readonly population?: Population | undefined;
-  readonly outage?: { readonly ns: number | undefined; readonly requests: number };
+  readonly outage?: ScopeOutage;
   /** The side of the faults that `place` names, if it does. */
   readonly side?: SideSummary;
   /** The largest resident set among the members of `place`. */
@@ -146,18 +156,32 @@ function sidesIn(
   });
 }
 
-function classesIn({ classes, outagesNs }: RequestMeasurements): SubjectData[] {
+function classesIn(measurements: RequestMeasurements): SubjectData[] {
+  const { classes, outagesNs } = measurements;
   return OPERATION_CLASSES.flatMap((what) => {
     const population = classes.find((summary) => summary.class === what);
     if (population === undefined && outagesNs[what] === undefined) return [];
-    return { what, subject: "class", population, outage: { ns: outagesNs[what], requests: sentOf(population) } };
+    const outage = { ns: outagesNs[what], requests: sentOf(population), ...doubtsOf(what, measurements) };
+    return { what, subject: "class", population, outage };
   });
 }
 
-function requestsIn({ requests, outageNs }: Partial<RequestMeasurements>): SubjectData {
+function requestsIn(measurements: Partial<RequestMeasurements>): SubjectData {
+  const { requests, outageNs } = measurements;
   const sent = sentOf(requests);
-  const measured = { population: requests, outage: { ns: outageNs, requests: sent } };
-  return { what: "request", subject: "request", ...(sent > 0 && measured) };
+  const outage = { ns: outageNs, requests: sent, ...doubtsOf("requests", measurements) };
+  return { what: "request", subject: "request", ...(sent > 0 && { population: requests, outage }) };
+}
+
+function doubtsOf(
+  subject: OutageSubject,
+  { idleGapsNs, outagesUntilHeal = [], unendedOutages = [] }: Partial<RequestMeasurements>,
+): Omit<ScopeOutage, "ns" | "requests"> {
+  return {
+    idleNs: idleGapsNs?.[subject],
+    isUntilHeal: outagesUntilHeal.includes(subject),
+    isUnended: unendedOutages.includes(subject),
+  };
 }
 
 function workloadsIn(measurements: RequestMeasurements): SubjectData[] {

@@ -12,6 +12,7 @@ import type {
   IntervalSummary,
   NamedIntervalSummary,
   Outage,
+  OutageSubject,
   Overview,
   Samples,
   WindowSummary,
@@ -28,7 +29,7 @@ import { growthOf } from "./growth.ts";
 import { isIndicativeOnly, withIndicative } from "./indicative.ts";
 import { conditionOf, type Interval, isWithin, lengthOf, type Span, type TimedPhase } from "./intervals.ts";
 import { wasSaturated } from "./limits.ts";
-import type { Acknowledgements } from "./outages.ts";
+import { type Acknowledgements, requestOutagesOf } from "./outages.ts";
 import { summaryOf } from "./percentiles.ts";
 import { type Division, Periods } from "./periods.ts";
 import type { Disturbances, RunTallies } from "./run-tallies.ts";
@@ -57,12 +58,11 @@ export interface RunFacts
 export function summarizeRun(tallies: RunTallies, facts: RunFacts): Samples {
   const samples = { ...new Summarizer(tallies, facts).samples(), ...membersWithoutMetrics(facts) };
   if (tallies.account === undefined) return samples;
-  const recoveryNs = tallies.recovery.durationNs;
   const degradationNs = degradationNsOf(facts.events);
   return {
     ...samples,
     account: tallies.account,
-    ...(recoveryNs === null ? {} : { recoveryNs }),
+    ...tallies.recovery.summary,
     ...(degradationNs === null ? {} : { degradationNs }),
   };
 }
@@ -87,6 +87,8 @@ class Summarizer {
   readonly #facts: RunFacts;
   readonly #periods: Periods;
   readonly #acknowledged: Acknowledgements;
+  /** By fault, the subjects whose outage only its heal ended. */
+  readonly #untilHeal: ReadonlyMap<string, readonly OutageSubject[]>;
   readonly #percentiles: readonly number[];
   readonly #elections: readonly Elections[] | null;
   readonly #server: ServerSamples;
@@ -103,6 +105,7 @@ class Summarizer {
     this.#facts = facts;
     this.#periods = new Periods(phases, events, durationNs, members);
     this.#acknowledged = tallies.named.total.acknowledged;
+    this.#untilHeal = tallies.failedFailovers.subjectsByFault(facts.electionTimeoutNs ?? Infinity);
     this.#percentiles = [...new Set([...STANDARD_PERCENTILES, ...percentiles])].sort((a, b) => a - b);
     this.#elections = electionsOf(events, this.#periods.timed);
     this.#server = server;
@@ -278,8 +281,10 @@ class Summarizer {
     const throttling = spans.some((span) => this.#throttledRun.throttled.overlaps(span))
       ? new Throttling(this.#throttledRun, spans, sentIn(tallies.total.sum(open)))
       : undefined;
+    const faults = new Set(open.flatMap((span) => span.faults));
+    const untilHeal = [...faults].flatMap((fault) => this.#untilHeal.get(fault) ?? []);
     const byPlace = places
-      .flatMap((place) => place.summary(spans, division, percentiles, throttling) ?? [])
+      .flatMap((place) => place.summary(spans, division, percentiles, throttling, untilHeal) ?? [])
       .sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
     const sides = Object.values(tallies.sides)
       .flatMap((side) => side.summary(spans, division, percentiles, throttling) ?? [])
@@ -290,7 +295,6 @@ class Summarizer {
     const memberPeaks = memberPeaksIn(spans, readings);
     const memory = memoryIn(spans, readings);
     const cpuSaturatedNs = sum(open.map((span) => this.#cpuSaturated.sharedNs(span)));
-    const outage = acknowledged.outage("requests", open, division.loaded);
     const own = new Set(spans);
     const isOwn = (atNs: number): boolean => own.has(this.#periods.intervals[this.#periods.latestAt(atNs)] as Interval);
     const summary = {
@@ -301,8 +305,7 @@ class Summarizer {
       ...tally.watchSummaryIn(spans, percentiles),
       serverCpuMicrosPerOperation: perOperation(cpu?.serverMicros, tally),
       clientCpuMicrosPerOperation: perOperation(cpu?.clientMicros, tally),
-      outagesNs: acknowledged.outagesIn(open, division.loaded),
-      ...(outage === null ? {} : { outageNs: outage.endNs - outage.startNs }),
+      ...requestOutagesOf(acknowledged.gapsIn(open, division.loaded, untilHeal)),
       ...this.#warmUp.summary(spans),
       ...(tally.reads.count === 0 ? {} : { reads: tally.reads }),
       ...(dbBytes === undefined ? {} : { dbBytes }),
@@ -340,7 +343,7 @@ class Summarizer {
     };
   }
 
-  /** The longest gap between acknowledged writes that overlaps or follows the faults. */
+  /** The longest outage of all writes that overlaps or follows the faults. */
   #outage(): Outage | null {
     const endNs = this.#periods.open.at(-1)?.endNs;
     if (this.#periods.fault === null || endNs === undefined) return null;

@@ -335,8 +335,18 @@ function needsMissingMetrics(name: string, { withoutMetrics, total }: Samples): 
 function withLowerBound(result: ThresholdResult, scopes: readonly Scope[]): ThresholdResult {
   const scope = scopeOf(result.figure, scopes);
   if (scope === undefined || result.verdict !== "met" || result.comparison.startsWith(">")) return result;
-  const reason = measureOf(result.figure)?.whyLowerBound?.(scope) ?? null;
-  return reason === null ? result : { ...result, verdict: "inconclusive", reason, isLowerBound: true };
+  const row = measureOf(result.figure);
+  const { measure = "" } = splitMetricName(result.figure) ?? {};
+  const reason = row?.whyLowerBound?.(scope, { measure, isMetBy: (value) => meetsThreshold(result, value) }) ?? null;
+  if (reason === null) return result;
+  const isSparse = row === MEASURES.outage && row.whyLowerBound?.(scope) === null;
+  return {
+    ...result,
+    verdict: "inconclusive",
+    reason,
+    ...(isSparse ? { isSparse } : { isLowerBound: true }),
+    ...(scope.subject === "member" && row?.scraped !== undefined && { lacksMetrics: true }),
+  };
 }
 
 /** A stall only adds latency, so it explains no miss of a lower limit. */
@@ -413,6 +423,9 @@ function combineRuns(threshold: Threshold, runs: readonly ThresholdResult[]): Th
   const value = overRuns === "worst" ? worst : median(values);
   if (!Number.isFinite(value)) return decided[values.indexOf(value)] as ThresholdResult;
   const verdict = meetsThreshold(threshold, value) ? "met" : "missed";
+  // A run whose value was cut short may have been the worst.
+  const bounded = runs.find(({ isLowerBound }) => isLowerBound);
+  if (verdict === "met" && overRuns === "worst" && bounded !== undefined) return bounded;
   return { ...threshold, verdict, value, unit: first.unit, samples: values.length };
 }
 

@@ -50,9 +50,9 @@ export const HOST_STALLED = "The host stalled";
 /** Why a run that left no verdict cannot pass. */
 export const KILLED = "the run was killed or did not finish";
 
-/** Replaces the advice of `lower-bound` for an outage that only the heal ended. */
-export const SIDE_OUTAGE_ADVICE =
-  "If that side of the fault should serve before the heal, make the fault last longer than the threshold's limit. If it cannot serve, as an isolated member cannot, set the threshold on the other side, or limit the time after the heal with `request.run.recovery`.";
+/** Replaces the advice of `lower-bound` for an outage that the heal or the end of the load cut short. */
+export const OUTAGE_ADVICE =
+  "Make the fault last longer than the threshold's limit, and the load outlast the fault. If those members cannot serve during the fault, as an isolated one cannot, set the threshold on the other side, or limit the time after the heal with `request.run.recovery`.";
 
 /** What each cause means and what the user can do about it, as Markdown for results and docs/reference/causes.md. */
 export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; readonly advice: string }>> = {
@@ -175,7 +175,7 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   "lower-bound": {
     meaning: "A metric may be worse than measured, because the measurement was cut short.",
     advice:
-      "For an outage that lasted until the heal, make the fault last longer than the threshold's limit, but only if that side of the fault can serve. If it cannot, set the threshold on the other side or on `request.run.recovery`. For a watch latency, remove whatever cancels watches, such as compactions. Otherwise, make the phase longer.",
+      "For an outage that lasted until the heal, make the fault last longer than the threshold's limit, but only if those members can serve during it. If they cannot, set the threshold on the other side or on `request.run.recovery`. For a watch latency, remove whatever cancels watches, such as compactions. Otherwise, let the load go on for longer after the last fault.",
   },
   "too-few-runs": {
     meaning: "A series of runs has too few conclusive runs for a verdict.",

@@ -22,11 +22,15 @@ export interface LeaseOverrun extends Episode {
   readonly withoutQuorumNs: number;
   /** Set if the plan gives its abandoned leases a TTL of its own, and so asks when they expire. */
   readonly isAskedFor?: true;
+  /** Set if an overdue lease was still alive when it was last queried, which makes the duration a lower bound. */
+  readonly isUnended?: true;
 }
 
 /** Leases expired although their clients kept sending keepalives. */
 export interface LostLeases {
   readonly count: number;
+  /** The leases whose keepalives had failed for a whole TTL, and that were never heard of again. Absent if none. */
+  readonly unanswered?: number;
   /** The first whose keepalives went to a member that no fault had disabled. Absent if there was none. */
   readonly unexpected?: { readonly member: string; readonly interval?: string };
 }
@@ -35,12 +39,14 @@ export interface LostLeases {
 export interface CatchUp {
   readonly durationNs: number;
   readonly member: string;
-  /** The fault that had healed last. */
+  /** The fault with whose heal the duration began. */
   readonly fault: string;
   /** How long TCP may have kept the member's connections silent after the heal. */
   readonly silenceNs: number;
   /** A member that was still behind when the load ended, which makes the duration a lower bound. */
   readonly stillBehind?: string;
+  /** Set if that is `member`, but after a later heal than this one. */
+  readonly hasEnded?: true;
 }
 
 /** During a fault on other members, or soon after it, the leader lost its office. */

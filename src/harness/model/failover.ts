@@ -1,7 +1,9 @@
 /** How long a healthy failover takes. What it shows is no impact, neither on the store nor on an application. */
 
-/** Raft campaigns within two election timeouts, and the clients need one more to notice. */
-const USUAL_ELECTIONS = 3;
+/** Raft campaigns within this many election timeouts. */
+export const CAMPAIGN_ELECTIONS = 2;
+/** The clients need one more to notice. */
+const USUAL_ELECTIONS = CAMPAIGN_ELECTIONS + 1;
 const SPLIT_VOTE_ELECTIONS = 2;
 /** A short election timeout speeds up neither a restart nor the clients' deadlines. */
 const LONGEST_MIN_NS = 5e9;

@@ -131,8 +131,28 @@ export function hasMeasuredRequests(summary: WorkloadSummaries & Pick<IntervalSu
   return summary.classes.length > 0 || workloadEntries(summary).length > 0;
 }
 
+/** An operation class, or all of them together. */
+export type OutageSubject = OperationClass | "requests";
+
+/**
+ * The longest gaps between successes that overlap an interval. Open loops only. A gap is idle, and no outage, if no
+ * request failed, was dropped or waited long in it. Up to 0.9.0, every gap counted as an outage.
+ */
+export interface RequestOutages {
+  /** Per class that was sent, the longest outage, or 0. */
+  readonly outagesNs: Readonly<Partial<Record<OperationClass, number>>>;
+  /** The longest outage of all classes together. Absent for closed loops, and in runs of earlier versions. */
+  readonly outageNs?: number;
+  /** The longest idle gap of each subject for which that is longer than its outage. Absent if there is none. */
+  readonly idleGapsNs?: Readonly<Partial<Record<OutageSubject, number>>>;
+  /** The outages that lasted until the heal, which makes them lower bounds. Up to 0.9.0, only sides had this. */
+  readonly outagesUntilHeal?: readonly OutageSubject[];
+  /** The outages that lasted until the end of the load, which makes them lower bounds. Absent up to 0.9.0. */
+  readonly unendedOutages?: readonly OutageSubject[];
+}
+
 /** The measurements of one interval, or of all intervals together. */
-export interface IntervalSummary extends WorkloadSummaries {
+export interface IntervalSummary extends WorkloadSummaries, RequestOutages {
   readonly durationNs: number;
   readonly classes: readonly ClassSummary[];
   /** The summary of all operation classes together. Absent in runs of earlier versions. */
@@ -149,13 +169,6 @@ export interface IntervalSummary extends WorkloadSummaries {
   /** User and system CPU time of all members per successful operation; null if it could not be read. */
   readonly serverCpuMicrosPerOperation: number | null;
   readonly clientCpuMicrosPerOperation: number | null;
-  /** Per class, the longest gap between successful operations that overlaps the interval. Open loops only. */
-  readonly outagesNs: Readonly<Partial<Record<OperationClass, number>>>;
-  /**
-   * The longest gap between successful operations of any class. Absent for closed loops, and in runs of earlier
-   * versions.
-   */
-  readonly outageNs?: number;
   /** The scheduling delay of the open-loop requests. Absent in runs of earlier versions. */
   readonly startLag?: LatencySummary;
   /** The members' CPU time per request once they were warm. Absent if the interval ended too early. */
@@ -185,7 +198,7 @@ export interface IntervalSummary extends WorkloadSummaries {
 /** The measurements of a set of requests. */
 export type RequestMeasurements = Pick<
   IntervalSummary,
-  "classes" | "requests" | keyof WorkloadSummaries | "outagesNs" | "outageNs"
+  "classes" | "requests" | keyof WorkloadSummaries | keyof RequestOutages
 >;
 
 /** The requests of an interval that went to one member, or to the members of one site. */
@@ -204,8 +217,6 @@ export interface SideSummary extends PlaceSummary, Pick<IntervalSummary, "isWatc
   readonly missingEvents?: number;
   /** The largest resident set of any member while it was on this side. Absent without a sample, and up to 0.8.0. */
   readonly peakBytes?: number;
-  /** The outages that lasted until the heal, which makes them lower bounds. Absent if there are none. */
-  readonly outagesUntilHeal?: readonly (OperationClass | "requests")[];
 }
 
 /**
@@ -353,7 +364,7 @@ export interface Timeline {
 export interface Overview extends IntervalSummary {
   readonly loop: "open" | "closed";
   readonly phases: readonly string[];
-  /** The longest time without an acknowledged write, whether or not there were faults. Null if no write was sent. */
+  /** The longest outage of all writes, whether or not there were faults. Null if there was none. */
   readonly writeOutage: Outage | null;
   /** The longest of those times that overlaps each fault. */
   readonly faultOutages: readonly (Outage & { readonly fault: string })[];
@@ -483,8 +494,17 @@ export interface Samples extends Episodes {
   readonly unsent: number;
   /** The totals of the account of requests. Absent in runs of earlier versions. */
   readonly account?: readonly ShapeTotal[];
-  /** The time from the last heal until every shape of request succeeded again. Absent if that was not shown. */
+  /** The longest time from a heal until every shape of request succeeded again. Absent if that was not shown. */
   readonly recoveryNs?: number;
+  /** The fault with whose heal that time began. Absent if the run had only one heal, and up to 0.9.0. */
+  readonly recoveryFrom?: string;
+  /** A member that never came back, so that `recoveryNs` covers only the others. */
+  readonly unrecovered?: string;
+  /**
+   * Set, as a run is read, if it had several heals but measured recovery and catch-up only without any fault, as up to
+   * 0.9.0.
+   */
+  readonly lacksEarlierHeals?: true;
   /** The latency that the worst lasting slowdown after the faults adds, or 0. Absent if it was not measured. */
   readonly degradationNs?: number;
   /** How many of the run's `elections` no fault explains. */

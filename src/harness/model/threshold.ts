@@ -34,11 +34,13 @@ export interface ThresholdResult extends Threshold {
   readonly isCpuLimitHidden?: true;
   /** Set if `value` is within an upper limit, but the true value may be higher. */
   readonly isLowerBound?: true;
+  /** Set if an outage is within an upper limit, but an idle gap between two requests is not. */
+  readonly isSparse?: true;
   /** Set if some calls of the metric's application may not have been seen. */
   readonly isIncomplete?: true;
   /** Set besides if the reason is that the gateway could not read them, or was bypassed. */
   readonly hidesCalls?: true;
-  /** Set if there is no value because a member's /metrics could not be read. */
+  /** Set if there is no value, or only a lower bound, because a member's /metrics could not be read. */
   readonly lacksMetrics?: true;
   /** Set if the metric names a phase, and so covers only its part before the first fault. `instead` covers more. */
   readonly partial?: { readonly coveredNs: number; readonly phaseNs: number; readonly instead: string };

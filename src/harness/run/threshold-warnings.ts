@@ -19,6 +19,7 @@ import { isWorkloadSubject } from "../model/timings.ts";
 import { openDurationMs, peakRate, scaled } from "../plan/scale.ts";
 import type { Registry } from "../registry.ts";
 import { kindOf, launchedSettings } from "./launch/extra-targets.ts";
+import { outageWarnings } from "./outage-warnings.ts";
 
 /** A remedy aims at this many times the samples that are needed, because the mix is random and some requests fail. */
 const SAMPLES_MARGIN = 1.3;
@@ -51,7 +52,7 @@ export function thresholdWarnings(plan: Plan, registry: Registry): readonly stri
   const pooled = thresholds
     .filter((threshold) => !allowsAllOrNoErrors(threshold))
     .flatMap((threshold) => poolingWarning(threshold, plan) ?? []);
-  return [...typoWarnings(thresholds, plan), ...pooled, ...undecided];
+  return [...typoWarnings(thresholds, plan), ...pooled, ...undecided, ...outageWarnings(thresholds, plan, registry)];
 }
 
 /** One line for each misleading threshold among those that a suite holds against its history. */

@@ -21,6 +21,8 @@ import {
   BUSY,
   CAMPAIGNS,
   CUT,
+  CUT_AGAIN,
+  CUT_UNDER_DELAY,
   calling,
   FALLS_BEHIND,
   FROZEN,
@@ -36,6 +38,7 @@ import {
   type Scenario,
   SECOND,
   SLOW_FOR_GOOD,
+  SPARSE,
   simulate,
   TWO_LEADERS,
   UNIFORM,
@@ -85,6 +88,7 @@ const CASES: Readonly<Record<MeasureName, readonly Case[]>> = {
     [FROZEN, { "put.cut.outage": 5 * SECOND }],
     [N2_REFUSES, { "put.cut.outage": (2 * SECOND) / RATE, "put@west.cut.outage": 7 * SECOND }],
     [N3_REFUSES, { "request@n3.run.outage": 7 * SECOND, "put@east.cut.outage": 10 * MS }],
+    [SPARSE, { "put@n2.run.outage": 400 * MS, "put@n1.run.outage": 0, "put.steady.outage": 0 }],
   ],
   staleness: [
     [READS_UNTOUCHED, { "get-serializable.cut.staleness": 5 * SECOND, "get-serializable@east.cut.staleness": 0 }],
@@ -118,8 +122,16 @@ const CASES: Readonly<Record<MeasureName, readonly Case[]>> = {
   "leader-overlap": [[TWO_LEADERS, { "cluster.run.leader-overlap": 3 * SECOND }]],
   "lease-overrun": [[LEASES, { "cluster.run.lease-overrun": 7 * SECOND }]],
   "lost-leases": [[LEASES, { "cluster.run.lost-leases": 1 }]],
-  "catch-up": [[TWO_LEADERS, { "member.run.catch-up": 3 * SECOND }]],
-  recovery: [[N2_REFUSES, { "request.run.recovery": 2 * SECOND }]],
+  "catch-up": [
+    [TWO_LEADERS, { "member.run.catch-up": 3 * SECOND }],
+    [CUT_UNDER_DELAY, { "member.run.catch-up": 3 * SECOND }],
+    [CUT_AGAIN, { "member.run.catch-up": 4 * SECOND }],
+  ],
+  recovery: [
+    [N2_REFUSES, { "request.run.recovery": 2 * SECOND }],
+    [CUT_UNDER_DELAY, { "request.run.recovery": 2 * SECOND }],
+    [CUT_AGAIN, { "request.run.recovery": 3 * SECOND }],
+  ],
   degradation: [
     // The rise of 400 ms, less three round trips between the sites.
     [SLOW_FOR_GOOD, { "request.run.degradation": (400 - 3 * PLAN.topology.rttMs) * MS }],

@@ -57,7 +57,7 @@ test("errors and outages count only as far as they outlast the recovery", () => 
   const refusingUntil = (endNs: number): Scenario => ({
     serve: ({ dueNs }) => (dueNs >= CUT.startNs && dueNs < endNs ? null : dueNs + MS),
   });
-  assertValues(refusingUntil(RECOVERED_NS), { "put.healthy.errors": 0, "put.healthy.outage": SECOND / RATE });
+  assertValues(refusingUntil(RECOVERED_NS), { "put.healthy.errors": 0, "put.healthy.outage": 0 });
   assertValues(refusingUntil(28 * SECOND), { "put.healthy.errors": 0.2, "put@n1.healthy.outage": 3 * SECOND });
 });
 

@@ -89,3 +89,15 @@ test("an outage starts a new series only in a plan with an idle step", () => {
   assert.equal(revisionWith({ ratePerSecond: 0, to: 100, steps: 2 }), 2);
   assert.equal(revisionWith({ ratePerSecond: 50, to: 100, steps: 2 }), undefined);
 });
+
+test("recovery and catch-up start a new series only in a plan with several heals", () => {
+  const [pause] = FAULTS.faults;
+  const nemesis = { phase: "steady", nemesis: { kinds: { pause: 1 } } };
+  for (const metric of ["request.run.recovery", "member.run.catch-up"]) {
+    const revisionWith = (...faults: object[]) => methodOf(metric, runOf(EMBEDDED, { faults })).revision;
+    assert.equal(revisionWith(pause), undefined);
+    assert.equal(revisionWith({ ...pause, every: "2s" }), 2);
+    assert.equal(revisionWith(pause, { ...pause, name: "later", at: "3s" }), 2);
+    assert.equal(revisionWith(nemesis), 2);
+  }
+});

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ImpactMeter } from "../../../src/harness/faults/impact.ts";
-import { Acknowledgements } from "../../../src/harness/metrics/outages.ts";
+import { Acknowledgements, requestOutagesOf } from "../../../src/harness/metrics/outages.ts";
 import { Periods } from "../../../src/harness/metrics/periods.ts";
 import { newLeaderAfterNs } from "../../../src/harness/model/election-cause.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
@@ -37,7 +37,8 @@ test("an outage includes the wait for a restore, but not for members to rejoin",
   for (const name of ["put", "delete"] as const) acknowledged.add(name, phases[1], true, 31e9);
   acknowledged.settle(32e9, periods);
   assert.deepEqual(acknowledged.outage("writes", periods.open, periods.loaded), { startNs: 6e9, endNs: 19e9 });
-  assert.deepEqual(acknowledged.outagesIn(periods.open, periods.loaded), { put: 13e9, delete: 1e9 });
+  const { outagesNs, idleGapsNs } = requestOutagesOf(acknowledged.gapsIn(periods.open, periods.loaded));
+  assert.deepEqual([outagesNs, idleGapsNs], [{ put: 13e9, delete: 0 }, { delete: 1e9 }]);
 });
 
 test("the new leader is timed from the loss of the quorum", () => {
@@ -71,4 +72,21 @@ test("an idle step of a ramp is no part of an observed outage", async (t) => {
   }
   const [outage] = await meter.end(AbortSignal.abort());
   assert.equal(outage?.value, 2e9);
+});
+
+test("a gap in which no write failed or waited is no observed outage", async (t) => {
+  t.mock.timers.enable({ apis: ["setInterval"] });
+  const observed = async (unserved: (nowNs: number) => object) => {
+    let nowNs = 0;
+    const meter = new ImpactMeter({
+      nowNs: () => nowNs,
+      acknowledgedWrites: () => Math.floor(nowNs / 5e9),
+      unservedWrites: () => ({ failed: 0, waitingSinceNs: Infinity, ...unserved(nowNs) }),
+    });
+    for (; nowNs < 10e9; t.mock.timers.tick(10)) nowNs += 1e9;
+    return (await meter.end(AbortSignal.abort()))[0]?.value;
+  };
+  assert.equal(await observed(() => ({})), undefined);
+  assert.equal(await observed((nowNs) => ({ failed: Number(nowNs > 6e9) })), 5e9);
+  assert.equal(await observed((nowNs) => (nowNs === 4e9 ? { waitingSinceNs: 3e9 } : {})), 5e9);
 });

@@ -290,7 +290,11 @@ test("the idle time between phases is neither an outage nor a dip in the charts"
   const sent = [4, 5, 6, 7, 8, 8.8, 11.1, 12, 13].map((at, i) =>
     operation(at < 9 ? "steady" : "later", at * SECOND, 50 * MS, put(`v${i}`)),
   );
-  const samples = samplesOf(input([], { phases: [steady, later], events }), sent);
+  const failed = [8.88, 12.5].map((at) => operation(at < 9 ? "steady" : "later", at * SECOND, 0, put("x"), "failed"));
+  const samples = samplesOf(
+    input([], { phases: [steady, later], events }),
+    [...sent, ...failed].sort((a, b) => a.startNs - b.startNs),
+  );
   // The gap from 8.85 s to 11.15 s has only 50 ms in each phase, so the longest outage is a later, ordinary gap.
   assert.deepEqual(samples.outage, { startNs: 12.05 * SECOND, endNs: 13.05 * SECOND });
   const columns = new Set(samples.series.map(({ atNs }) => atNs / SECOND));
@@ -660,9 +664,10 @@ test("each fault has its own write outage, and the run has one without any fault
     { atNs: 11 * SECOND, kind: "fault-injected", fault: "f2", members: ["n1"], description: "cut" },
     { atNs: 11.2 * SECOND, kind: "fault-healed", fault: "f2" },
   ];
-  const acknowledged = [4.5, 7.1, 8.6, 9.1, 10.9, 11.7, 13.9].map((seconds) =>
-    operation("steady", Math.round(seconds * SECOND), 0, { kind: "put", key: "k", value: "v" }),
-  );
+  const acknowledged = [4.5, 7.1, 8.6, 9.1, 10.9, 11.7, 13.9].flatMap((seconds) => [
+    operation("steady", Math.round(seconds * SECOND) - MS, 0, put("lost"), "failed"),
+    operation("steady", Math.round(seconds * SECOND), 0, put("v")),
+  ]);
   const outages = (events: readonly RunEvent[]): readonly (readonly number[])[] => {
     const { writeOutage = null, faultOutages = [] } = samplesOf(input(events), acknowledged).overview ?? {};
     return [writeOutage, ...faultOutages].map((one) => [(one?.startNs ?? 0) / SECOND, (one?.endNs ?? 0) / SECOND]);
@@ -795,7 +800,8 @@ test("a phase without load is no outage and lowers no throughput, before or afte
     writes("steady", 4 * SECOND, 100),
   );
   const after = samplesOf(input(FAULT, { phases: [first, { ...steady, ...IDLE }] }), writes("warm-up", 2 * SECOND, 20));
-  assert.deepEqual([before.total?.outagesNs, after.total?.outagesNs], [{ put: 100 * MS }, { put: 100 * MS }]);
+  for (const { total } of [before, after])
+    assert.deepEqual([total?.outagesNs, total?.idleGapsNs?.put], [{ put: 0 }, 100 * MS]);
   assert.deepEqual([after.outage, after.overview?.faultOutages], [null, []]);
   for (const { total, overview, windows } of [before, after])
     assert.deepEqual(
@@ -827,12 +833,8 @@ test("a phase that sends no puts, or none to a member, is no outage of theirs, b
     const values = new Map(metricsOf(samples, { staleness: [] }).map(({ name, value }) => [name, value / MS]));
     return ["put.run", "put@n1.run", "put@n1.warm-up"].map((scope) => values.get(`${scope}.outage`));
   };
-  assert.deepEqual(outagesMs([]), [50, 50, undefined]);
-  assert.deepEqual(outagesMs(requestsTo("n2", 2, 2, (atNs) => operation("warm-up", atNs, 0, put))), [
-    50,
-    50,
-    undefined,
-  ]);
+  assert.deepEqual(outagesMs([]), [0, 0, undefined]);
+  assert.deepEqual(outagesMs(requestsTo("n2", 2, 2, (atNs) => operation("warm-up", atNs, 0, put))), [0, 0, undefined]);
   assert.deepEqual(
     outagesMs(requestsTo("n1", 2, 2, (atNs) => operation("warm-up", atNs, 0, put, "failed"))),
     [2000, 2000, 2000],

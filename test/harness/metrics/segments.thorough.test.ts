@@ -55,7 +55,7 @@ test("segments give the metrics of the whole history, and charts with the same r
   assert.ok(samples.timeline.buckets.length <= 360);
 });
 
-test("the outage of a recurring interval is the longest gap that overlaps any occurrence", () => {
+test("the outage or the idle gap of a recurring interval is the longest gap that overlaps any occurrence", () => {
   const [{ operations }] = SOAK.segments(10, SOAK.durationNs);
   const endsNs = Array.from({ length: operations.length }, (_, row) => operations.record(row))
     .filter(({ member, outcome }) => member === "n3" && outcome.kind === "ok")
@@ -70,7 +70,8 @@ test("the outage of a recurring interval is the longest gap that overlaps any oc
     const overlapping = gaps.filter(({ fromNs, toNs }) =>
       own.some(({ startNs, endNs }) => fromNs < endNs && toNs > startNs),
     );
-    assert.equal(places[2].outageNs, Math.max(...overlapping.map(({ fromNs, toNs }) => toNs - fromNs)), name);
+    const longestNs = places[2].idleGapsNs?.requests ?? places[2].outageNs;
+    assert.equal(longestNs, Math.max(...overlapping.map(({ fromNs, toNs }) => toNs - fromNs)), name);
   }
 });
 

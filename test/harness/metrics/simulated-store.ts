@@ -7,6 +7,7 @@ import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
 import { healthyPeriodOf, largestRiseNs, latencyChanges } from "../../../src/harness/metrics/degradation.ts";
 import { latenciesOf, latestRows } from "../../../src/harness/metrics/latest-latencies.ts";
 import { metricOf, metricsOf } from "../../../src/harness/metrics/metrics.ts";
+import { DELAY } from "../../../src/harness/model/consequence.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import { OPERATIONS } from "../../../src/harness/model/operations.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
@@ -54,6 +55,10 @@ export interface Scenario {
   /** A key that is read after each put of the key "written". During the cut, n2 serves its state from before it. */
   readonly reads?: string;
   readonly events?: readonly RunEvent[];
+  /** Replaces or adds fields of the cut's injection. */
+  readonly cut?: object;
+  /** The members that the recovery probe covers. Default: all. */
+  readonly probed?: readonly string[];
   /** The lease requests. Default: none. */
   readonly leases?: readonly object[];
   /** What the run observed besides its requests. */
@@ -146,10 +151,17 @@ function evaluate(scenario: Scenario) {
   const latency = { slowdowns: [], degradationNs: largestRiseNs(changes, healthy) };
   const events = [
     { atNs: 0, kind: "phase-started", phase: "steady" },
-    { atNs: CUT.startNs, kind: "fault-injected", fault: "cut", members: ["n2"], description: "" },
+    { atNs: CUT.startNs, kind: "fault-injected", fault: "cut", members: ["n2"], description: "", ...scenario.cut },
     { atNs: CUT.endNs, kind: "fault-healed", fault: "cut" },
     { atNs: endNs, kind: "phase-ended", phase: "steady" },
-    { atNs: endNs, kind: "recovery-probed", startNs: endNs, members: MEMBERS, failures: [], latency },
+    {
+      atNs: endNs,
+      kind: "recovery-probed",
+      startNs: endNs,
+      members: scenario.probed ?? MEMBERS,
+      failures: [],
+      latency,
+    },
     ...(scenario.events ?? []),
   ].sort((a, b) => a.atNs - b.atNs);
   const recorder = { operations, watchEvents, leases: scenario.leases, account: { entries: [] } };
@@ -218,6 +230,46 @@ export function refusing(refuser: string): Scenario {
       member === refuser && (isCut(dueNs) || isCut(dueNs - 2 * SECOND)) ? null : dueNs + MS,
   };
 }
+
+/** A delay lasts for the whole load. After the cut within it, n2 takes 2 s to serve, and 3 s to catch up. */
+export const CUT_UNDER_DELAY: Scenario = {
+  ...refusing("n2"),
+  cut: { consequence: { members: ["n2"] } },
+  events: [
+    {
+      atNs: 0,
+      kind: "fault-injected",
+      fault: "far",
+      members: MEMBERS,
+      description: "",
+      onlyDelays: true,
+      consequence: DELAY,
+    },
+    { atNs: 18 * SECOND, kind: "caught-up", members: ["n2"] },
+    { atNs: END_NS - MS, kind: "fault-healed", fault: "far" },
+  ],
+};
+
+/** n2 is cut off again from 1 s after the heal, for 4 s. It then takes another 2 s to serve, and 3 s to catch up. */
+export const CUT_AGAIN: Scenario = {
+  serve: ({ member, dueNs }) => (member === "n2" && dueNs >= CUT.startNs && dueNs < 22 * SECOND ? null : dueNs + MS),
+  cut: { consequence: { members: ["n2"] } },
+  events: [
+    {
+      atNs: 16 * SECOND,
+      kind: "fault-injected",
+      fault: "again",
+      members: ["n2"],
+      description: "",
+      consequence: { members: ["n2"] },
+    },
+    { atNs: 20 * SECOND, kind: "fault-healed", fault: "again" },
+    { atNs: 23 * SECOND, kind: "caught-up", members: ["n2"] },
+  ],
+};
+
+/** Each member gets a put every 200 ms, and one of those to n2 fails. */
+export const SPARSE: Scenario = { stretch: 20, serve: ({ index, dueNs }) => (index === 181 ? null : dueNs + MS) };
 
 /** Each member uses a tenth of a core, and the largest grows from 100 MB by 1 MB a second. */
 export const BUSY: Scenario = {

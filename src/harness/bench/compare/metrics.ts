@@ -1,6 +1,7 @@
 /** The metrics of one run of a pair, which `compare` and `bisect` share. */
 
 import { planMetrics, unitOf } from "../../metrics/known.ts";
+import { MEASURES, measureOf } from "../../metrics/measures.ts";
 import { metricOf, metricsOf, withTimeouts } from "../../metrics/metrics.ts";
 import { evaluateRunThresholds, readThresholds } from "../../metrics/thresholds.ts";
 import type { Metric } from "../../model/metric.ts";
@@ -17,9 +18,15 @@ export function pairedMetrics(run: BenchResult, plan: Plan, phase: Phase): reado
   if (samples === null) return [];
   const capacity = metricOf(capacityMetric(phase), capacityPerSecond, 1);
   return [
-    ...withTimeouts(metricsOf(samples, { staleness: [] }), samples, plan),
+    ...withTimeouts(metricsOf(samples, { staleness: [] }), samples, plan).map(withRatio),
     { ...capacity, ...metricFields(capacityQualifiers) },
   ];
+}
+
+/** A build without any outage has no ratio to one that has, so its value is raised to the measure's floor. */
+function withRatio(metric: Metric): Metric {
+  const { floor = 0 } = measureOf(metric.name) ?? {};
+  return measureOf(metric.name) === MEASURES.outage ? { ...metric, value: Math.max(metric.value, floor) } : metric;
 }
 
 /** Evaluates thresholds on one of B's runs. None if no load ran. */

@@ -86,7 +86,7 @@ export function intervalsTable({ samples, intervals }: StoredRun): Html | null {
         "p99",
         "p99.9",
         "max",
-        "longest gap",
+        "outage",
       ],
       some
         .flatMap(withSides)
@@ -99,7 +99,7 @@ export function intervalsTable({ samples, intervals }: StoredRun): Html | null {
     );
   return html`<p class="soft after">A new interval starts with each phase, fault injection and heal. Metric names include the interval, as in <code>put.steady.p99</code>, and may name a side of its faults, as in <code>put@others.FAULT.p99</code>.
 Here, ok/s is the metric <code>throughput</code>, which counts the responses in the interval. The other columns count the requests that began in it, so the successes of an unavailable row waited for the heal.
-The longest gap (the metric <code>outage</code>) is between two successes of that request type, and may extend beyond the interval.
+The outage is the longest gap between two successes of that request type in which one failed or waited long, and may extend beyond the interval.
 CPU is summed over all members. A dash (–) means too few samples, ≥ a rate that the load generator limited, and ${MARK_LEGEND}.</p>
 ${folded(rows, 6, "intervals", table)}`;
 }
@@ -127,7 +127,7 @@ function classRow(row: LabelledRow, summary: ClassSummary, samples: Samples): Ro
     html`${classDot(name)}${OPERATIONS[name].label}`,
     isUnavailable(summary, row.hasFaults) ? UNAVAILABLE : rateText(perSecond, row, samples),
     ...outcomeCells(summary),
-    gapNs === undefined ? null : formatDuration(gapNs),
+    gapNs === undefined ? null : gapNs === 0 ? "none" : formatDuration(gapNs),
   ];
 }
 

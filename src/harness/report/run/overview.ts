@@ -21,7 +21,7 @@ import { styled } from "../document/result.ts";
 import { dataTable } from "../document/table.ts";
 import { comparisonTexts, onlyClassOf } from "../text/comparison.ts";
 import { environmentRemarks } from "../text/environment.ts";
-import { episodeValues } from "../text/episodes.ts";
+import { episodeValues, healText } from "../text/episodes.ts";
 import {
   type Cell,
   cellText,
@@ -193,7 +193,7 @@ function tiles(samples: Samples, scope: Scope): readonly Html[] {
     tail === undefined ? null : tile(`${tailOf([scope.requests])} latency`, tail, median),
     tile(errorRateLabel(samples), errorRate(scope.requests), errors + droppedText(samples)),
     outageTile(samples, scope),
-    recoveryNs === undefined ? null : tile("Time to recover", formatDuration(recoveryNs), "from the last heal"),
+    recoveryNs === undefined ? null : tile("Time to recover", formatDuration(recoveryNs), `from ${healText(samples)}`),
     ...restoreTiles(samples),
     ...failoverTiles(samples),
     elections === undefined || (elections === 0 && !hasFaults)
@@ -289,7 +289,9 @@ function outageTile(samples: Samples, { loop, classes }: Scope): Html {
   }
   const outageNs = samples.overview?.outageNs;
   const writes = Object.keys(classes).some((name) => OPERATIONS[name as OperationClass].request !== "get");
-  if (outageNs !== undefined && !writes) return tile("Longest outage", formatDuration(outageNs), "no successful read");
+  if (outageNs !== undefined && (writes || outageNs === 0))
+    return tile("Longest outage", "none", writes ? "writes kept succeeding" : "reads kept succeeding");
+  if (outageNs !== undefined) return tile("Longest outage", formatDuration(outageNs), "no successful read");
   return tile("Longest outage", NO_VALUE, loop === "closed" ? "needs an open loop" : "not recorded");
 }
 

@@ -26,7 +26,7 @@ export function episodeValues({ leaderOverlap, leaseOverrun, lostLeases, catchUp
     leaseOverrun && {
       label: "overrun",
       what: "longest life of a lease beyond its TTL",
-      ...durationOf(leaseOverrun.durationNs),
+      ...durationOf(leaseOverrun.durationNs, leaseOverrun.isUnended),
       metric: `cluster.${WHOLE_RUN}.lease-overrun`,
     },
     lostLeases && {
@@ -47,4 +47,9 @@ export function episodeValues({ leaderOverlap, leaseOverrun, lostLeases, catchUp
 
 function durationOf(ns: number, isLowerBound = false): Pick<EpisodeValue, "value" | "isZero"> {
   return { value: `${isLowerBound ? "at least " : ""}${ns === 0 ? "0" : formatDuration(ns)}`, isZero: ns === 0 };
+}
+
+/** The heal from which a run's recovery counts. */
+export function healText({ recoveryFrom }: Samples): string {
+  return recoveryFrom === undefined ? "the last heal" : `the heal of ${recoveryFrom}`;
 }

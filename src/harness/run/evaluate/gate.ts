@@ -6,7 +6,7 @@ import type { Interval } from "../../metrics/intervals.ts";
 import { measureOf } from "../../metrics/measures.ts";
 import { hasOpenLoopInterval } from "../../metrics/open-loop.ts";
 import { cpuLimitText } from "../../model/cores.ts";
-import { NO_METRICS_ADVICE, SIDE_OUTAGE_ADVICE } from "../../model/doubts.ts";
+import { NO_METRICS_ADVICE, OUTAGE_ADVICE } from "../../model/doubts.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { HEALTHY, type Metric, OPEN_LOOP, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { about, classified, type Evidence, withSuffix } from "../../model/outcome.ts";
@@ -22,6 +22,7 @@ const UNSEEN_CALLS_ADVICE =
   "Name an interval in which every instance was connected, or use a fault that leaves connections open, such as `as: drop`.";
 const HIDDEN_CALLS_ADVICE =
   "Make every instance use gRPC, or JSON over HTTP/1.1, at the endpoints that it is given. Otherwise, remove this threshold.";
+const SPARSE_ADVICE = "Send such requests more often, with a higher `--rate` or more of the `mix`, or raise the limit.";
 const KINDS = { met: "pass", missed: "threshold", inconclusive: "inconclusive" } as const;
 
 /**
@@ -104,8 +105,9 @@ export function thresholdEvidence(result: ThresholdResult): Evidence {
       KINDS[result.verdict],
       result.isLowerBound || result.isIncomplete ? "lower-bound" : "too-few-samples",
     ),
-    ...(result.isLowerBound && splitMetricName(result.figure)?.measure === "outage" && { advice: SIDE_OUTAGE_ADVICE }),
+    ...(result.isLowerBound && splitMetricName(result.figure)?.measure === "outage" && { advice: OUTAGE_ADVICE }),
     ...(result.isIncomplete && { advice: result.hidesCalls ? HIDDEN_CALLS_ADVICE : UNSEEN_CALLS_ADVICE }),
+    ...(result.isSparse && { advice: SPARSE_ADVICE }),
     ...(result.lacksMetrics && { advice: NO_METRICS_ADVICE }),
     summary: `Threshold ${result.verdict}: ${result.text}, ${isUnmeasured ? "" : "measured: "}${measuredText(result)}`,
   };

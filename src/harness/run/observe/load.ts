@@ -15,6 +15,7 @@ import { RESTARTED, restartsEvent } from "../../checks/restarted.ts";
 import type { Cluster, ClusterMember, LaunchedCluster, SpareMember } from "../../cluster/cluster.ts";
 import { initialMemberNames } from "../../cluster/cluster.ts";
 import { FaultController } from "../../faults/controller.ts";
+import type { LoadProgressSource } from "../../faults/impact.ts";
 import type { InjectionOptions } from "../../faults/injection.ts";
 import { watchLeaders } from "../../faults/members/leaders.ts";
 import { watchSnapshots } from "../../faults/members/snapshots.ts";
@@ -160,7 +161,7 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
     nowNs,
     record,
     restoreListener: restores,
-    acknowledgedWrites: () => driver?.recorder.acknowledgedWrites ?? 0,
+    ...writeProgressOf(() => driver),
     isLoadIdle: () => live.isIdle(plan.phases, nowNs()),
     recordCustom: (...entry) => driver?.recordCustom(...entry),
     putLarge: (members) => driver?.putLarge(members) ?? false,
@@ -220,6 +221,16 @@ async function readOut({ plan, journal }: LoadContext, meter: ServerMeter): Prom
   const readings = await meter.stop();
   if (plan.checks.includes(RESTARTED.name)) journal.record(restartsEvent(meter.restarts(), journal.nowNs()));
   return readings;
+}
+
+/** The faults are set up before the driver exists. */
+function writeProgressOf(
+  driver: () => LoadDriver | null,
+): Pick<LoadProgressSource, "acknowledgedWrites" | "unservedWrites"> {
+  return {
+    acknowledgedWrites: () => driver()?.recorder.acknowledgedWrites ?? 0,
+    unservedWrites: () => driver()?.recorder.unservedWrites ?? { failed: 0, waitingSinceNs: Infinity },
+  };
 }
 
 function requestDumps({ cluster, journal, logs }: LoadContext, { recorder }: LoadDriver): void {

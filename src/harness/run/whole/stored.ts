@@ -19,6 +19,7 @@ import {
 } from "../../stored/run-files.ts";
 import { checkHistory, checkTables } from "../evaluate/evaluate.ts";
 import { readRunTables } from "../evaluate/read-tables.ts";
+import { withOutagesRemeasured } from "../evaluate/remeasure-outages.ts";
 import { toWriteError } from "../write-error.ts";
 import { checkKilledRun, isFullyRecorded } from "./killed-run.ts";
 
@@ -34,9 +35,12 @@ export async function checkWholeRun(folder: string, registry: Registry, onProgre
   const { plan, events } = stored;
   const appRecords = readAppRecords(folder, plan);
   const tables = await readRunTables(folder, plan, registry, events, onProgress);
-  const run = { plan, registry, events, appRecords, onProgress, ...samplesToEvaluate(stored, tables) };
+  const { samples, remeasured = samples } = samplesToEvaluate(stored, tables);
+  const account = readAccount(folder, samples);
+  const measured = withOutagesRemeasured(remeasured, stored, registry, tables, account);
+  const run = { plan, registry, events, appRecords, onProgress, samples, remeasured: measured };
   const doubts = [...(tables.doubts ?? []), ...(wasKilled ? [KILLED] : [])];
-  const verdict = checkTables(run, { ...tables, doubts }, readAccount(folder, run.samples));
+  const verdict = checkTables(run, { ...tables, doubts }, account);
   try {
     writeVerdict(folder, verdict);
   } catch (error) {

@@ -14,6 +14,7 @@ import { ENVIRONMENT_QUALIFIER } from "./qualifiers.ts";
 import { BUILD, WINDOW } from "./shared.ts";
 
 const operationClass = z.enum(OPERATION_CLASSES);
+const outageSubject = z.enum([...OPERATION_CLASSES, "requests"]);
 const loop = z.enum(["open", "closed"]);
 const span = z.object({ startNs: number, endNs: number });
 const percentiles = { p50Ns: number.nullable(), p99Ns: number.nullable() };
@@ -57,6 +58,9 @@ const requestMeasurements = {
   handovers: requests.optional(),
   outagesNs: z.partialRecord(operationClass, number),
   outageNs: number.optional(),
+  idleGapsNs: z.partialRecord(outageSubject, number).optional(),
+  outagesUntilHeal: z.array(outageSubject).optional(),
+  unendedOutages: z.array(outageSubject).optional(),
 };
 
 const place = z.object({ name: text, members: texts, ...requestMeasurements });
@@ -68,7 +72,6 @@ const side = place.extend({
   isWatchSilent: z.literal(true).optional(),
   missingEvents: number.optional(),
   peakBytes: number.optional(),
-  outagesUntilHeal: z.array(z.union([operationClass, z.literal("requests")])).optional(),
 });
 
 const interval = z.object({
@@ -109,14 +112,30 @@ const episode = z.object({ durationNs: number, interval: text.optional() });
 const episodes = {
   leaderOverlap: episode.extend({ members: texts, isCoarse: z.literal(true).optional() }).optional(),
   leaseOverrun: episode
-    .extend({ ttlSeconds: number, withoutQuorumNs: number, isAskedFor: z.literal(true).optional() })
+    .extend({
+      ttlSeconds: number,
+      withoutQuorumNs: number,
+      isAskedFor: z.literal(true).optional(),
+      isUnended: z.literal(true).optional(),
+    })
     .optional(),
   lostLeases: z
-    .object({ count: number, unexpected: z.object({ member: text, interval: text.optional() }).optional() })
+    .object({
+      count: number,
+      unanswered: number.optional(),
+      unexpected: z.object({ member: text, interval: text.optional() }).optional(),
+    })
     .optional(),
   deposition: z.object({ member: text, interval: text, count: number }).optional(),
   catchUp: z
-    .object({ durationNs: number, member: text, fault: text, silenceNs: number, stillBehind: text.optional() })
+    .object({
+      durationNs: number,
+      member: text,
+      fault: text,
+      silenceNs: number,
+      stillBehind: text.optional(),
+      hasEnded: z.literal(true).optional(),
+    })
     .optional(),
 };
 
@@ -308,6 +327,9 @@ export const SAMPLES: Format<Samples> = format(
     unsent: number,
     account: z.array(shapeTotal).optional(),
     recoveryNs: number.optional(),
+    recoveryFrom: text.optional(),
+    unrecovered: text.optional(),
+    lacksEarlierHeals: z.literal(true).optional(),
     relists: z.object({ started: number, completed: number }).optional(),
     degradationNs: number.optional(),
     electionsWithoutFault: number.optional(),

@@ -101,6 +101,7 @@ const threshold = z.object({
   isIncomplete: z.literal(true).optional(),
   hidesCalls: z.literal(true).optional(),
   isLowerBound: z.literal(true).optional(),
+  isSparse: z.literal(true).optional(),
   lacksMetrics: z.literal(true).optional(),
   partial: z.object({ coveredNs: number, phaseNs: number, instead: text }).optional(),
 });

@@ -18,7 +18,7 @@ export interface ServiceLevel {
   readonly durationNs: number;
   /** Whether its interval is in or after a fault, so that an election may fall into it. */
   readonly isFaulted: boolean;
-  /** For a percentile: a higher percentile of the same requests, or their maximum. */
+  /** For a percentile: a higher one of the same requests, or their maximum. For an outage: a longer idle gap. */
   readonly higherNs?: number;
   /** Set on a mean of which stalls of the host may have caused more than half. */
   readonly isStalled?: true;
@@ -71,7 +71,8 @@ function inheritedOutages(scopes: readonly Scope[], stretches: NonNullable<Sampl
     if (next === undefined || next.faults.every((fault) => stretch.faults.includes(fault))) return [];
     return [...subjects].flatMap((what) => {
       const nameIn = (where: string): string => joinMetricName({ what, where, measure: "outage" });
-      return outages.get(nameIn(stretch.name)) === outages.get(nameIn(next.name)) ? [nameIn(stretch.name)] : [];
+      const ownNs = outages.get(nameIn(stretch.name));
+      return ownNs !== 0 && ownNs === outages.get(nameIn(next.name)) ? [nameIn(stretch.name)] : [];
     });
   });
   return new Set(names);
@@ -92,7 +93,9 @@ function isCompared({ subject, what, where, place, side, interval, population }:
 function readingsOf(scope: Scope, deadlineNs: number): readonly Reading[] {
   const read = (measure: "elections" | "errors" | "outage"): readonly Reading[] => {
     const value = MEASURES[measure].read(scope, measure)?.value;
-    return value === undefined ? [] : [{ measure, value }];
+    // One failed request would have made an outage of the idle gap.
+    const higherNs = measure === "outage" ? scope.outage?.idleNs : undefined;
+    return value === undefined ? [] : [{ measure, value, ...(higherNs !== undefined && { higherNs }) }];
   };
   if (scope.subject === "cluster") return read("elections");
   if (scope.subject === "watch") return latenciesIn(scope, deadlineNs);

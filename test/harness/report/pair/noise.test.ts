@@ -135,9 +135,9 @@ test("failures in part of a run are worse, also on a busy host, unless they are 
 
 test("a large difference without a usable noise estimate is listed", () => {
   const listed = /1 metric differs by a factor of 2 or more.* put\.steady\./;
-  assert.match(summaryOf({}, { level: () => 9 }, "outage"), listed);
+  assert.match(summaryOf({}, { level: () => 9 }, "max"), listed);
   assert.match(summaryOf({}, { level: (i) => (i < 50 ? 1000 : 1) }, "p50"), listed);
-  assert.doesNotMatch(summaryOf({}, { level: () => 1.5 }, "outage"), listed);
+  assert.doesNotMatch(summaryOf({}, { level: () => 1.5 }, "max"), listed);
 });
 
 test("a busy host is measured at a percentile that both runs have, and can make them not comparable", () => {

@@ -4,14 +4,13 @@
  */
 
 import type { Span } from "../../../metrics/intervals.ts";
+import { CAMPAIGN_ELECTIONS } from "../../../model/failover.ts";
 import { formatCount, formatDuration, plural } from "../../../model/format.ts";
 import { joinMetricName, UNPROVOKED_METRIC, WHOLE_RUN } from "../../../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../../model/operations.ts";
 import type { NamedIntervalSummary, Samples } from "../../../model/samples.ts";
 import { nameForThresholds, whenText } from "./context.ts";
 
-/** Raft campaigns within this many election timeouts. */
-const CAMPAIGN_ELECTIONS = 2;
 /** An outage this long is an incident even if a long election timeout explains it. */
 const NOTABLE_OUTAGE_NS = 2e9;
 /** The share of an outage that may precede a heal which caused it, since a heal is recorded once it is complete. */

@@ -165,7 +165,7 @@ function catchUpImpact(samples: Samples): MemberImpact | undefined {
   if (samples.catchUp === undefined) return undefined;
   const { member, fault, durationNs, silenceNs, stillBehind } = samples.catchUp;
   if (durationNs - silenceNs < 1.5 * failoverNs(samples)) return undefined;
-  const verb = member === stillBehind ? "was still behind the others" : "caught up only";
+  const verb = member === stillBehind && !samples.catchUp.hasEnded ? "was still behind the others" : "caught up only";
   return {
     label: "catch-up",
     text: `${member} ${verb} ${formatDuration(durationNs)} after ${fault} healed`,
