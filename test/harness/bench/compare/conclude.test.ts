@@ -6,6 +6,7 @@ import { terminalText } from "../../../../src/commands/shared/outcome-text.ts";
 import type { Comparison, LimitResult, Pair } from "../../../../src/harness/bench/compare/comparison.ts";
 import { type ComparisonFindings, conclude, isDecided } from "../../../../src/harness/bench/compare/conclude.ts";
 import { comparisonDocument, saveComparison } from "../../../../src/harness/bench/compare/document.ts";
+import { durabilityEvidence } from "../../../../src/harness/bench/compare/syncs.ts";
 import type { Threshold, ThresholdResult } from "../../../../src/harness/model/threshold.ts";
 import { sectionsMarkdown } from "../../../../src/harness/report/document/markdown.ts";
 import { metricWords } from "../../../../src/harness/report/text/metric-change.ts";
@@ -45,6 +46,18 @@ test("an equal or a much better build passes", () => {
     assert.deepEqual([judged[0]?.figure, new Set(judged.map(({ decision }) => decision))], [CPU, new Set(["pass"])]);
     assert.deepEqual([isDecided(findings, false), isDecided(findings, true)], [false, true]);
   }
+});
+
+test("the headline of a pass says so if nothing has shown that the build syncs", () => {
+  const findings = findingsOf(pairsWith({}));
+  const provisos = [{ flushed: null }, { flushed: 1, isOwnCount: true }, { flushed: 1 }].map((probe) => {
+    const { headline } = conclude({
+      ...findings,
+      evidence: [...findings.evidence, ...durabilityEvidence(probe, "ts")],
+    });
+    return headline.endsWith("; durability was not verified");
+  });
+  assert.deepEqual(provisos, [true, false, false]);
 });
 
 test("waiver ungated-metric stops at an undecided CPU limit or --limit", () => {
