@@ -4,6 +4,8 @@ import { join } from "node:path";
 import { findingLines } from "../../harness/checks/findings.ts";
 import { plural } from "../../harness/model/format.ts";
 import { traitNotes, traitsOf } from "../../harness/model/store-traits.ts";
+import { DOUBTS } from "../../harness/model/doubts.ts";
+import { hasOnlyMissedAfterKill } from "../../harness/model/outside-kills.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
 import { nextStepsOf } from "../../harness/report/document/head.ts";
 import type { NextStep, ResultDocument, ResultSection } from "../../harness/report/document/result.ts";
@@ -79,6 +81,7 @@ function limitSections(verdict: Verdict): readonly ResultSection[] {
 
 function stepsOf(verdict: Verdict, { folder, shrinkOptions, lacksLogs }: VerdictContext): readonly NextStep[] {
   const kind = verdict.outcome.reasons[0]?.kind;
+  if (hasOnlyMissedAfterKill(verdict.outcome)) return [{ text: DOUBTS["outside-kill"].advice }];
   if (folder === null)
     return kind === "violation"
       ? [

@@ -8,6 +8,7 @@ import type { TimedPhase } from "../metrics/intervals.ts";
 import type { Doubt } from "../model/doubts.ts";
 import { deniedChecks, loggedFailures, type RunEvent, whyUnverified } from "../model/events.ts";
 import { formatCount, plural } from "../model/format.ts";
+import { outsideKills } from "../model/outside-kills.ts";
 import type { WindowSummary } from "../model/samples.ts";
 import type { Checked, CheckResult, Verdict, VerdictKind } from "../model/verdict.ts";
 import { Analysis, type AnalysisOptions, compareWithModel } from "./analysis.ts";
@@ -222,6 +223,7 @@ export function verdictOf(
     interruptedBy: options.interruptedBy,
     crashed: crashes.map(({ member }) => member),
     crashReasons: crashes.flatMap(({ reason }) => reason ?? []),
+    outsideKills: outsideKills(records.events),
     logged: loggedFailures(records.events),
     doubts: [
       ...(options.doubts ?? []).map((text): Doubt => ({ cause: "harness-failed", text })),

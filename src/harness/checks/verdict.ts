@@ -18,6 +18,7 @@ import {
 import type { CheckName } from "../model/plan.ts";
 import { deviationNote, type HasTraits, traitsField, traitsOf } from "../model/store-traits.ts";
 import type { CheckResult, StalenessSummary, UnresponsivePhase, Verdict, VerdictKind } from "../model/verdict.ts";
+import { type OutsideKill, outsideKillWarnings } from "../model/outside-kills.ts";
 import { doubtBesideFindings } from "../policy/accepted-doubts.ts";
 import { harmOfAnomaly } from "../policy/anomaly-classes.ts";
 import { withFailures } from "../policy/identify.ts";
@@ -43,6 +44,8 @@ export interface VerdictInput extends HasTraits {
   readonly crashed: readonly string[];
   /** The crash signatures: the fatal log message of each crashed member. */
   readonly crashReasons?: readonly string[];
+  /** Default: none. */
+  readonly outsideKills?: readonly OutsideKill[];
   /** The failures that members logged without crashing. Each fails the run like a crash. Default: none. */
   readonly logged?: readonly LoggedFailure[];
   /** Reasons why the run cannot pass, such as a fault without effect or a failure of the harness. */
@@ -74,6 +77,7 @@ export function combine(input: VerdictInput): Verdict {
     input.isUnobserved ? ["liveness"] : checks.map(({ check }) => about("check", check).subject),
     [
       ...runEvidence(input),
+      ...outsideKillWarnings(input.outsideKills ?? []),
       ...(input.logged ?? []).map(loggedEvidence),
       ...checksByHarm(checks).flatMap((result) => checkEvidence(result, harmOfCheck(result, checks))),
       ...(input.liveness ?? []),

@@ -3,6 +3,7 @@ import type { Clock, Timer } from "../../env/clock.ts";
 import type { ProcessExit } from "../host/managed-process.ts";
 import { descendantsOf } from "../host/pid.ts";
 import { GOROUTINE_HEADER } from "../model/goroutine-dump.ts";
+import { GRACEFUL_CODES } from "../model/outside-kills.ts";
 import {
   CrashReasons,
   crashSignature,
@@ -20,9 +21,6 @@ const FAILED_JOINS_MAX = 10;
 const EXIT_EVENT_TIMEOUT_MS = 10_000;
 /** A timer counts from the start of its turn of the event loop, so it can fire a little early. */
 const TIMER_SLACK_MS = 100;
-
-/** Exit codes of a graceful shutdown: 0, or the shell's codes for SIGINT and SIGTERM. */
-const GRACEFUL_CODES: ReadonlySet<number> = new Set([0, 128 + 2, 128 + 15]);
 
 export function isCrash({ code, signal }: ProcessExit): boolean {
   if (signal !== null) return isCrashSignal(signal);

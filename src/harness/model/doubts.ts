@@ -19,6 +19,7 @@ export type DoubtCause =
   | "missing-right"
   | "missing-call"
   | "host-stall"
+  | "outside-kill"
   | "unknown-timing"
   | "generator-behind"
   | "unresponsive"
@@ -145,6 +146,12 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
     meaning: "The store or an application responded too late, but the host stalled at that time and may be the cause.",
     advice:
       "Run again. If the host stalls again, try a lower rate and a longer run, or a host with dedicated cores and a faster disk.",
+  },
+  "outside-kill": {
+    meaning:
+      "A run missed a threshold, but something outside the plan killed or stopped a member in that run, which may be the cause.",
+    advice:
+      "Find out what ended the member, and run again. If the host ran out of memory, the kernel's log says so. To make that a failure of the store, run it in containers with `resources.memoryMegabytes`.",
   },
   "unknown-timing": {
     meaning:

@@ -60,6 +60,7 @@ export type WaiverName =
   | "discarded-run"
   | "partial-run"
   | "failed-control"
+  | "killed-member"
   | "ended-early"
   | "measured-again"
   | "exempt-row"

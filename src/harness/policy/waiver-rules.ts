@@ -265,6 +265,14 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
       "If `verify` also fails on your original plan without faults, the waiver does not apply.",
     ],
   },
+  "killed-member": {
+    condition:
+      "A run of `shrink`, `fixed`, `bisect` or `hunt`, or the run that one of them starts from, missed a threshold, and something outside the plan killed or stopped a member in that run.",
+    limits: [
+      "The waiver covers only thresholds. A violation counts, and so does a kill for exceeding the member's own memory limit, which is a crash.",
+      "The run's own verdict stays FAIL.",
+    ],
+  },
   "ended-early": {
     condition:
       "`hunt`, `shrink` or `fixed` stopped a run early, because a member crashed or because faultline itself was interrupted. Some checks could therefore not finish.",

@@ -233,7 +233,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     shown: "an inconclusive result where other seeds were conclusive",
     isRoutine: true,
     scope: "series",
-    covers: TOO_LITTLE_PROVEN,
+    covers: [...TOO_LITTLE_PROVEN, "outside-kill"],
     becomes: "warning",
   },
   // Generated plans run in parallel and are not tuned, so they may overload the host, or leave the store no time to
@@ -242,7 +242,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     shown: "an inconclusive result of a generated plan",
     isRoutine: true,
     scope: "series",
-    covers: [...TOO_LITTLE_PROVEN, ...OVERLOADED, "fault-unhealed"],
+    covers: [...TOO_LITTLE_PROVEN, ...OVERLOADED, "fault-unhealed", "outside-kill"],
     becomes: "warning",
   },
   // The faults of a random plan overlap, and its load may not exercise every check.
@@ -258,6 +258,12 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     scope: "series",
     covers: ["violation"],
     becomes: "missing-data",
+  },
+  "killed-member": {
+    shown: "a missed threshold in a run whose member was killed from outside",
+    scope: "series",
+    covers: ["threshold"],
+    becomes: "outside-kill",
   },
   "ended-early": {
     shown: "what was left unchecked in a run that a crash or a signal ended",

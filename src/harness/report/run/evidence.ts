@@ -2,6 +2,11 @@
  * Summarizes a run folder as plain text for `faultline pack`, so that a failure can be understood without the folder.
  */
 
+import { groupBy } from "../../../base/group-by.ts";
+import type { AppRecord } from "../../apps/model/checks.ts";
+import { splitMetricName } from "../../model/metric.ts";
+import type { ConfinedPath } from "../../stored/confined-path.ts";
+import { type MissedInterval, missedIntervals } from "./missed-intervals.ts";
 import { stepOf } from "../../checks/steps.ts";
 import { divergenceLines, divergenceTitle, showedNs } from "../../model/divergence.ts";
 import { dumpedMembers, isBookkeeping, type LoggedFailure } from "../../model/events.ts";
@@ -12,10 +17,10 @@ import type { Evidence } from "../../model/outcome.ts";
 import { redact } from "../../secrets/known.ts";
 import { openRunHistory } from "../../stored/open-run.ts";
 import { hasNoDeliveries } from "../../stored/reader.ts";
-import { logOf, readEvents, readSamples, readVerdict } from "../../stored/run-files.ts";
+import { logOf, readAppRecords, readEvents, readPlan, readSamples, readVerdict } from "../../stored/run-files.ts";
 import { eventText } from "../text/event.ts";
 import { goroutineExcerpt } from "./goroutines.ts";
-import { linesOf, readLastLines, readMemberLog } from "./member-log.ts";
+import { type LogLine, linesOf, readableLine, readLastLines, readMemberLog } from "./member-log.ts";
 import { notableLines } from "./notable-lines.ts";
 import { readStorageLogs, type StorageLogs, withSnapshots } from "./storage-log.ts";
 
@@ -42,7 +47,12 @@ export interface PackEvidence {
   readonly logged?: readonly string[];
   /** The blocked goroutines of each member that was stopped with a dump. Absent if none was. */
   readonly goroutines?: Readonly<Record<string, string>>;
-  /** Each member's log lines around the first finding, crash or outage. */
+  /** For each missed threshold whose logs are quoted, the time of its interval. Absent if there is none. */
+  readonly missed?: readonly string[];
+  /**
+   * Each member's log lines around the first finding, crash or outage, and from the intervals of the missed thresholds.
+   * For a threshold on an application, also the output of its instances.
+   */
   readonly logs: Readonly<Record<string, readonly string[]>>;
 }
 
@@ -54,6 +64,11 @@ const LOGGED_MAX = 10;
 const LOGGED_MAX_CHARACTERS = 20_000;
 /** Log lines are taken from this long before and after the first finding, crash or outage. */
 const AROUND_NS = 3e9;
+const MISSED_MAX = 3;
+/** Of a long interval, only the lines this near to its worst moment are read. */
+const MISSED_REACH_NS = 300e9;
+/** The lines of etcd 3.4's Raft library are dated by the second. */
+const MISSED_SLACK_NS = 1e9;
 
 /** Reads the evidence from a run folder. Throws if a file is missing or invalid. */
 export async function readEvidence(folder: string, crashTexts: readonly string[] = []): Promise<PackEvidence> {
@@ -79,19 +94,16 @@ export async function readEvidence(folder: string, crashTexts: readonly string[]
   const atNs = Math.min(
     ...[...violations, ...crashes, ...logged, ...onsets].map((one) => one.atNs ?? Number.POSITIVE_INFINITY),
   );
+  const hasMissed = verdict.thresholds?.some((threshold) => threshold.verdict === "missed") === true;
+  const plan = hasMissed ? readPlan(folder) : null;
+  const missed = plan ? missedIntervals(verdict.thresholds ?? [], plan, events, samples).slice(0, MISSED_MAX) : [];
   const logs: Record<string, readonly string[]> = {};
   // Members that joined during the run are not in the history's header.
   const started = events.flatMap((event) => (event.kind === "member-started" ? [event.member] : []));
   for (const member of new Set([...header.members, ...started])) {
-    const file = logOf(folder, member);
-    const isNear = (lineNs: number): boolean => Math.abs(lineNs - atNs) <= AROUND_NS;
-    const { lines } = await readMemberLog(file, Date.parse(samples.startedAt), /./, isNear);
-    if (lines.length > 0) logs[member] = notableLines(lines, atNs, LINES_MAX).map(({ text }) => text);
-    else if (outages.length > 0) {
-      // A member that hangs logs nothing, so its last lines say how far it got.
-      const last = beforeDump(await readLastLines(file, Date.parse(samples.startedAt), atNs)).slice(-LINES_MAX);
-      if (last.length > 0) logs[member] = ["No line is dated near the outage. These are the last ones:", ...last];
-    }
+    const excerpt = { atNs, missed, hasOutage: outages.length > 0 };
+    const lines = await readExcerpt(logOf(folder, member), Date.parse(samples.startedAt), excerpt);
+    if (lines.length > 0) logs[member] = lines;
   }
   return {
     run: verdict.run,
@@ -118,14 +130,68 @@ export async function readEvidence(folder: string, crashTexts: readonly string[]
     ),
     events: nearest(
       events.filter((event) => !isBookkeeping(event)),
-      atNs,
+      Number.isFinite(atNs) ? atNs : (missed[0]?.atNs ?? atNs),
       EVENTS_MAX,
     ).map((event) => `${formatTimestamp(event.atNs)}  ${eventText(event)}`),
     operations,
     ...(logged.length > 0 && { logged: loggedTexts(logged) }),
     ...(await readGoroutines(folder, dumpedMembers(events))),
-    logs,
+    ...(missed.length > 0 && { missed: missed.map(missedText) }),
+    logs: { ...logs, ...(plan && outputOf(readAppRecords(folder, plan), missed)) },
   };
+}
+
+/** `atNs` is the time of the first finding, crash or outage, and infinite if there is none. */
+async function readExcerpt(
+  file: ConfinedPath | null,
+  startedMs: number,
+  { atNs, missed, hasOutage }: { atNs: number; missed: readonly MissedInterval[]; hasOutage: boolean },
+): Promise<readonly string[]> {
+  const windows = [
+    ...(Number.isFinite(atNs) ? [{ atNs, has: (lineNs: number) => Math.abs(lineNs - atNs) <= AROUND_NS }] : []),
+    ...missed.map((one) => ({ atNs: one.atNs, has: (lineNs: number) => isInInterval(lineNs, one) })),
+  ];
+  const quoted: LogLine[] = [];
+  for (const window of windows) {
+    const { lines } = await readMemberLog(file, startedMs, /./, window.has);
+    // The excerpts of several thresholds mostly overlap.
+    const known = new Set(quoted.map(({ text }) => text));
+    quoted.push(...notableLines(lines, window.atNs, LINES_MAX).filter(({ text }) => !known.has(text)));
+  }
+  // A log's own order is the true one, since not all of its lines are dated equally precisely.
+  if (windows.length > 1) quoted.sort((a, b) => a.atNs - b.atNs);
+  if (quoted.length > 0) return quoted.map(({ text }) => text);
+  const untilNs = hasOutage ? atNs : missed[0]?.atNs;
+  if (untilNs === undefined) return [];
+  // A member that hangs logs nothing, so its last lines say how far it got.
+  const last = beforeDump(await readLastLines(file, startedMs, untilNs)).slice(-LINES_MAX);
+  const when = hasOutage ? "near the outage" : "in the threshold's interval";
+  return last.length === 0 ? [] : [`No line is dated ${when}. These are the last ones:`, ...last];
+}
+
+function isInInterval(lineNs: number, { time, atNs }: MissedInterval): boolean {
+  return Math.abs(lineNs - atNs) <= MISSED_REACH_NS && time.touches(lineNs - MISSED_SLACK_NS, lineNs + MISSED_SLACK_NS);
+}
+
+function missedText({ threshold, time: { spans }, atNs }: MissedInterval): string {
+  const parts = spans.length > 1 ? `, in ${spans.length} parts` : "";
+  const [from, to] = [spans[0]?.startNs ?? atNs, spans.at(-1)?.endNs ?? atNs].map(formatTimestamp);
+  return `${threshold.text}: the logs are from ${from} to ${to}${parts}, and nearest to ${formatTimestamp(atNs)}`;
+}
+
+/** What the instances of an application printed in the interval of the first threshold that it has missed. */
+function outputOf(records: readonly AppRecord[], missed: readonly MissedInterval[]): PackEvidence["logs"] {
+  const lines = records.filter((record) => "text" in record);
+  const excerpts = [...groupBy(lines, ({ instance }) => instance)].flatMap(([instance, own]) => {
+    const interval = missed.find(({ threshold }) => splitMetricName(threshold.figure)?.what === own[0]?.app);
+    if (interval === undefined) return [];
+    const inside = own.filter(({ atNs }) => isInInterval(atNs, interval));
+    const texts = notableLines(inside, interval.atNs, LINES_MAX).map(
+      ({ atNs, text }) => `${formatTimestamp(atNs)}  ${readableLine(redact(text))}`,
+    );
+    return texts.length === 0 ? [] : [[instance, texts] as const];
+  });
+  return Object.fromEntries(excerpts);
 }
 
 function beforeDump(lines: readonly string[]): readonly string[] {

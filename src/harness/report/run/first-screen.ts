@@ -1,8 +1,10 @@
 /** The first screen of a run's page: the head that the terminal ends on, around the figure that proves it. */
+import { DOUBTS } from "../../model/doubts.ts";
 import { dumpedMembers, whyUnverified } from "../../model/events.ts";
 import { formatDuration } from "../../model/format.ts";
 import { issueUrl, type KnownBug } from "../../model/known-bug.ts";
 import { isFailure, sourceName, statusOf } from "../../model/outcome.ts";
+import { hasOnlyMissedAfterKill } from "../../model/outside-kills.ts";
 import type { StoredRun } from "../../model/stored-run.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
@@ -154,6 +156,7 @@ function knownBugHtml(bug: KnownBug, verdict: Verdict): Html {
 /** The next steps on the run's page. They differ from the terminal's, which tell the user to open this page. */
 function stepsOf({ outcome }: Verdict, shrink: string | undefined): readonly NextStep[] {
   const kind = outcome.reasons[0]?.kind;
+  if (hasOnlyMissedAfterKill(outcome)) return [{ text: DOUBTS["outside-kill"].advice }];
   if (kind === "threshold") {
     const text = "Change the threshold if the value is acceptable, or look for the cause in the charts below";
     return [shrink === undefined ? { text: `${text}.` } : { text: `${text}, and shrink the plan:`, command: shrink }];

@@ -5,8 +5,9 @@ import { knownMetrics, unitOf, whyTooShort } from "../../metrics/known.ts";
 import { readThresholds, unknownMetricText } from "../../metrics/thresholds.ts";
 import { type Failure, failureText, followedName } from "../../model/failure.ts";
 import { standardName } from "../../model/metric.ts";
+import { sourceName } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
-import type { Threshold } from "../../model/threshold.ts";
+import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
 import { includesFailure } from "../../policy/match.ts";
 import { measuredText } from "../../report/text/threshold.ts";
 import { RunError } from "../../run/error.ts";
@@ -74,6 +75,9 @@ export function chooseFollowed(
   if (failure !== null) return failure;
   const missed = missedIn(recorded).map(({ figure }) => figure);
   if (name === undefined) {
+    const undecided = recorded.evidence?.find(({ waived }) => waived?.by === "killed-member");
+    const result = recorded.thresholds?.find(({ text }) => undecided && text === sourceName(undecided, "threshold"));
+    if (result !== undefined) throw undecidedError(source, result.text, result);
     // `--set` may have removed the threshold.
     const kept = missed.find((metric) => thresholdsNamed(metric, readThresholds(plan).thresholds).length > 0);
     return kept === undefined ? null : chooseThreshold(source, recorded, plan, kept);
@@ -114,8 +118,12 @@ function chooseThreshold(source: string, recorded: Failed | null, plan: Plan, na
   // The run says nothing about a limit that `--set` has added or changed since.
   const isRecorded = ({ text }: Threshold): boolean => (recorded.thresholds ?? []).some((one) => one.text === text);
   if (!followed.limits.every(isRecorded)) return followed;
-  const outcome = result.verdict === "met" ? "met" : "could not decide";
-  throw new RunError(`${source} ${outcome} the ${nameOf(followed)}: ${measuredText(result)}`, "usage");
+  if (result.verdict !== "met") throw undecidedError(source, limitsText(followed), result);
+  throw new RunError(`${source} met the ${nameOf(followed)}: ${measuredText(result)}`, "usage");
+}
+
+function undecidedError(source: string, limits: string, result: ThresholdResult): RunError {
+  return new RunError(`${source} could not decide the threshold ${limits}: ${measuredText(result)}`, "usage");
 }
 
 /** Why the plan cannot have the threshold that `name` selects, so that adding it would be refused. Null if it can. */

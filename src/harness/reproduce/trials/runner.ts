@@ -146,7 +146,10 @@ export function endingAt(wanted: Followed | null, name?: string): NonNullable<Tr
 export function recordedTrial(path: string): Trial | null {
   if (!existsSync(join(path, RUN_FILES.verdict))) return null;
   const verdict = readVerdict(path);
-  // Only the events say whether an unverified fault has waited in vain for the cluster.
-  const hasUnverified = verdict.outcome.reasons.some(({ cause }) => cause === "fault-unverified");
-  return trialOf(verdict, hasUnverified ? readEvents(path) : []);
+  // Only the events say whether an unverified fault has waited in vain for the cluster, and in a run of an
+  // earlier release, whether a member was killed from outside.
+  const needsEvents = verdict.outcome.reasons.some(
+    ({ kind, cause }) => cause === "fault-unverified" || kind === "threshold",
+  );
+  return trialOf(verdict, needsEvents ? readEvents(path) : []);
 }

@@ -3,11 +3,13 @@
 import type { RunEvent } from "../../model/events.ts";
 import { SIGNAL_EXITS } from "../../model/exit.ts";
 import type { Failure } from "../../model/failure.ts";
-import { type Evidence, evidenceOf, isNotable, type Status } from "../../model/outcome.ts";
+import { type Evidence, evidenceOf, isFailure, isNotable, type Status, sourceName } from "../../model/outcome.ts";
+import { type OutsideKill, outsideKills, outsideKillText } from "../../model/outside-kills.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { waive } from "../../policy/waivers.ts";
+import { thresholdEvidence } from "../../run/evaluate/gate.ts";
 import type { Coverage } from "./coverage.ts";
 import { doubtsOf, failuresOf, idleChecksOf, type TrialDoubt } from "./problems.ts";
 
@@ -45,7 +47,7 @@ export function trialOf(
   const evidence = evidenceOf(verdict.outcome).filter(
     (piece) => isNotable(piece) && !(hasEndedEarly && piece.kind in SIGNAL_EXITS),
   );
-  return {
+  const trial = {
     status: verdict.outcome.status,
     failures: failuresOf(verdict, unverified),
     doubts: hasEndedEarly ? [] : doubtsOf(verdict, unverified),
@@ -54,4 +56,21 @@ export function trialOf(
     unproven: unverified.map(({ fault, reason }) => `fault ${fault} could not be verified: ${reason}`),
     idle: idleChecksOf(verdict),
   };
+  return { ...trial, ...despiteKills(trial, outsideKills(events)) };
+}
+
+/** Any store can miss a threshold if it loses a member that the plan did not take, so such a miss is undecided. */
+function despiteKills({ thresholds = [], evidence }: Trial, kills: readonly OutsideKill[]): Partial<Trial> {
+  if (kills.length === 0 || !thresholds.some(({ verdict }) => verdict === "missed")) return {};
+  const reason = outsideKillText(kills);
+  const results = thresholds.map(
+    (result): ThresholdResult => (result.verdict === "missed" ? { ...result, verdict: "inconclusive", reason } : result),
+  );
+  const lowered = evidence.map((piece) => {
+    const result = results.find(({ text }) => text === sourceName(piece, "threshold"));
+    if (piece.kind !== "threshold" || result === undefined) return piece;
+    return waive("killed-member", { ...piece, summary: thresholdEvidence(result).summary });
+  });
+  const status = lowered.some(({ kind }) => isFailure(kind)) ? "FAIL" : "INCONCLUSIVE";
+  return { status, thresholds: results, evidence: lowered };
 }

@@ -10,6 +10,7 @@ import { NO_METRICS_ADVICE, OUTAGE_ADVICE } from "../../model/doubts.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { HEALTHY, type Metric, OPEN_LOOP, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { about, classified, type Evidence, withSuffix } from "../../model/outcome.ts";
+import { type OutsideKill, outsideKillText } from "../../model/outside-kills.ts";
 import type { Plan } from "../../model/plan.ts";
 import { qualifiersField, type ValueQualifier } from "../../model/qualifiers.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
@@ -28,7 +29,7 @@ const KINDS = { met: "pass", missed: "threshold", inconclusive: "inconclusive" }
 /**
  * Returns the verdict with the threshold results added and its outcome updated. A result that `isStalled` attributes to
  * the host is inconclusive. `metrics` supply the caveats of the measured values. `isSlowed` says that the build has the
- * race detector.
+ * race detector. A miss stands despite `kills`, but names them.
  */
 export function gate(
   verdict: Verdict,
@@ -36,13 +37,16 @@ export function gate(
   isStalled: (result: ThresholdResult) => boolean = () => false,
   metrics: readonly Metric[] = [],
   isSlowed = false,
+  kills: readonly OutsideKill[] = [],
 ): Verdict {
   if (results.length === 0) return verdict;
   const checked = results.map((result) => {
     const qualifiers = metrics.find(({ name }) => name === result.figure)?.qualifiers;
     return concludeThreshold(result, { isStalled: isStalled(result), isSlowed, qualifiers });
   });
-  const evidence = checked.map((threshold) => threshold.evidence);
+  const evidence = checked.map(({ evidence: one }) =>
+    one.kind === "threshold" && kills.length > 0 ? withSuffix(one, `, but ${outsideKillText(kills)}`) : one,
+  );
   return { ...amendVerdict(verdict, evidence), thresholds: checked.map(({ result }) => result) };
 }
 

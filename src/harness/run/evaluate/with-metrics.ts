@@ -8,6 +8,7 @@ import { metricsOf } from "../../metrics/metrics.ts";
 import { evaluateRunThresholds, readThresholds } from "../../metrics/thresholds.ts";
 import { type RunEvent, wasCutShort } from "../../model/events.ts";
 import type { Evidence } from "../../model/outcome.ts";
+import { outsideKills } from "../../model/outside-kills.ts";
 import { hasRaceDetector, type Plan } from "../../model/plan.ts";
 import { roundTripWarning } from "../../model/round-trip-warning.ts";
 import type { Samples } from "../../model/samples.ts";
@@ -56,6 +57,7 @@ export function withMetrics(checked: Verdict, run: MeasuredRun, measured: Sample
     (result) => isExplainedByStall(result, stability),
     results.length === 0 ? [] : metricsOf(measured, checked),
     hasRaceDetector(plan.target),
+    outsideKills(events),
   );
 }
 
