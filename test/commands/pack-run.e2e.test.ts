@@ -10,6 +10,7 @@ import type { OperationRecord } from "../../src/harness/model/history.ts";
 import { parsePlan } from "../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
 import type { PackEvidence } from "../../src/harness/report/run/evidence.ts";
+import { gate } from "../../src/harness/run/evaluate/gate.ts";
 import { openHistory } from "../../src/harness/stored/reader.ts";
 import { readPlan, readSamples, readVerdict, writeVerdict } from "../../src/harness/stored/run-files.ts";
 import { Faultline } from "../support/faultline.ts";
@@ -81,4 +82,35 @@ test("a folder without a verdict is rejected with a one-line error", async () =>
   } finally {
     rmSync(folder, { recursive: true });
   }
+});
+
+test("the pack of a missed threshold quotes the logs of the threshold's interval, and no others", async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-pack-"));
+  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  cpSync(EXAMPLE, folder, { recursive: true });
+  const { startedAt, stretches = [], durationNs } = readSamples(folder);
+  const cut = stretches.find(({ faults }) => faults.length > 0) ?? assert.fail("the example has a fault");
+  const figure = `put.${cut.name}.errors`;
+  const limit = { text: `${figure} < 1%`, figure, comparison: "<", limit: 0.01 } as const;
+  const result = { ...limit, verdict: "missed", value: 0.3, unit: "share", samples: 100 } as const;
+  writeVerdict(folder, gate(readVerdict(folder), [result]));
+  const lineAt = (atNs: number, msg: string): string =>
+    `${JSON.stringify({ ts: new Date(Date.parse(startedAt) + atNs / 1e6).toISOString(), msg })}\n`;
+  const late = cut.startNs + cut.durationNs - 1e8;
+  const log = [
+    lineAt(0, "before"),
+    lineAt(cut.startNs + 1e8, "early"),
+    lineAt(late, "late"),
+    lineAt(durationNs, "after"),
+  ];
+  writeFileSync(join(folder, "logs", "n2.log"), log.join(""));
+  writeFileSync(join(folder, "logs", "n3.log"), lineAt(0, "before"));
+  const { code, stdout } = await new Faultline(["pack", folder]).ended;
+  assert.equal(code, 0);
+  const { logs } = (parse(stdout) as { readonly "x-evidence": PackEvidence })["x-evidence"];
+  assert.deepEqual(
+    logs.n2?.map((line) => JSON.parse(line).msg),
+    ["early", "late"],
+  );
+  assert.deepEqual(logs.n3, ["No line is dated in the threshold's interval. These are the last ones:", "before"]);
 });

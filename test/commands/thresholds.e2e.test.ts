@@ -3,7 +3,9 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { parse } from "yaml";
 import { shellWords } from "../../src/base/shell-word.ts";
+import { eventually } from "../support/etcd-server.ts";
 import { faultline, Workspace } from "../support/faultline.ts";
 
 /** A serializable read needs no leader, so the share that fails is that of the killed member, on any host. */
@@ -33,6 +35,9 @@ test("a threshold from the command line is followed from the closing block, thro
   const [run = ""] = workspace.runs();
   const pack = join(run, "pack.yaml");
   assert.ok(readFileSync(pack, "utf8").includes(`--check ${METRIC}`));
+  const { missed, logs } = parse(readFileSync(pack, "utf8"))["x-evidence"];
+  assert.match(missed.join(), /^get-serializable.kill-n1.errors < 70%: the logs are from /);
+  assert.ok(logs.n1.length > 0);
   assert.ok(readFileSync(join(run, "report.html"), "utf8").includes(`--check ${METRIC}`));
 
   const printed = shellWords(/ (shrink .*)/.exec(failed.stdout)?.[1] ?? "");
@@ -67,4 +72,27 @@ test("the run that shrink keeps has the plan's faults, even if the threshold is 
   const [kept = "", ...others] = readdirSync(`${run}-shrink`);
   const { faults } = JSON.parse(readFileSync(join(`${run}-shrink`, kept, "plan.json"), "utf8"));
   assert.deepEqual([faults.length, others], [1, []]);
+});
+
+test("a member that is killed from outside is named in the verdict, and shrink does not follow that run's miss", {
+  timeout: 120_000,
+}, async (t) => {
+  const workspace = new Workspace(PLAN.slice(0, PLAN.indexOf("faults:")).replace("1500ms", "4s"));
+  t.after(() => workspace.remove());
+  const running = workspace.run("--threshold", "get-serializable.run.errors < 1%");
+  await running.waitForStderr(/phase "steady" begins/);
+  const [run = ""] = workspace.runs();
+  const pid = () => /"member-started".*?"pid":(\d+)/.exec(readFileSync(join(run, "unfinished.jsonl"), "utf8"))?.[1];
+  await eventually(() => pid() !== undefined, "the start of the member is stored");
+  process.kill(Number(pid()), "SIGKILL");
+  const { code, stdout, stderr } = await running.ended;
+  assert.equal(code, 1, stdout + stderr);
+  const block = stdout.slice(stdout.indexOf("VERDICT")).replaceAll(/\s+/g, " ");
+  assert.match(block, /^VERDICT FAIL Threshold missed: .*, but n1 was killed from outside the plan /);
+  assert.match(block, /n1 was killed from outside the plan \(SIGKILL at /);
+  assert.doesNotMatch(block, / shrink /);
+  assert.match(readFileSync(join(run, "report.html"), "utf8"), /n1 was killed from outside the plan \(SIGKILL/);
+  const shrunk = await faultline("shrink", run);
+  assert.equal(shrunk.code, 64, shrunk.stdout + shrunk.stderr);
+  assert.match(shrunk.stderr, /could not decide the threshold .*, but n1 was killed from outside the plan/);
 });

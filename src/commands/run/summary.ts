@@ -28,6 +28,12 @@ export function summarySections(samples: Samples, verdict: Verdict): readonly Re
   const table = latencyBlocks(samples);
   const faults = faultFacts(samples);
   const hit = table.length === 0 ? undefined : samples.overview?.sides?.find(({ name }) => name === "hit");
+  const measures = [
+    // That a faulted member had errors and an outage is no news, and the table has the latencies of its side.
+    ...(faults.length > 0 ? [] : (["outage", "errors"] as const)),
+    // The line `slow` has the median of a member that is much slower still.
+    ...(samples.slowMember === undefined ? (["p50"] as const) : []),
+  ];
   const facts = [
     ...capacityFacts(samples),
     ...restartFacts(samples),
@@ -36,8 +42,7 @@ export function summarySections(samples: Samples, verdict: Verdict): readonly Re
     ...restoreFacts(samples),
     ...outageFacts(samples),
     ...impactFacts(samples),
-    // That a faulted member had errors and an outage is no news, and the table has the latencies of its side.
-    ...named("worst", worstPlaceTexts(samples, faults.length > 0 ? ["p50"] : undefined, hit?.members, withMark)),
+    ...named("worst", worstPlaceTexts(samples, measures, hit?.members, withMark)),
     ...failoverFacts(samples),
     // Beside any other outcome, allowed staleness, growth and met thresholds could be taken for its cause.
     ...(verdict.outcome.status === "PASS"

@@ -2,10 +2,10 @@
 
 import { join } from "node:path";
 import { findingLines } from "../../harness/checks/findings.ts";
-import { plural } from "../../harness/model/format.ts";
-import { traitNotes, traitsOf } from "../../harness/model/store-traits.ts";
 import { DOUBTS } from "../../harness/model/doubts.ts";
+import { plural } from "../../harness/model/format.ts";
 import { hasOnlyMissedAfterKill } from "../../harness/model/outside-kills.ts";
+import { traitNotes, traitsOf } from "../../harness/model/store-traits.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
 import { nextStepsOf } from "../../harness/report/document/head.ts";
 import type { NextStep, ResultDocument, ResultSection } from "../../harness/report/document/result.ts";

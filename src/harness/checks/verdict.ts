@@ -15,10 +15,10 @@ import {
   type Outcome,
   withEvidence,
 } from "../model/outcome.ts";
+import { type OutsideKill, outsideKillWarnings } from "../model/outside-kills.ts";
 import type { CheckName } from "../model/plan.ts";
 import { deviationNote, type HasTraits, traitsField, traitsOf } from "../model/store-traits.ts";
 import type { CheckResult, StalenessSummary, UnresponsivePhase, Verdict, VerdictKind } from "../model/verdict.ts";
-import { type OutsideKill, outsideKillWarnings } from "../model/outside-kills.ts";
 import { doubtBesideFindings } from "../policy/accepted-doubts.ts";
 import { harmOfAnomaly } from "../policy/anomaly-classes.ts";
 import { withFailures } from "../policy/identify.ts";

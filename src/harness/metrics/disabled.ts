@@ -14,7 +14,9 @@ export class DisabledMembers {
 
   /** `members` are those at the start of the run. `events` must be sorted by time. */
   constructor(members: readonly string[], events: readonly RunEvent[], electionTimeoutNs = 0) {
-    const spans = new Map(members.map((member) => [member, absencesOf(member, events)]));
+    const spans = new Map(
+      members.map((member) => [member, [...absencesOf(member, events), ...stepsOf(member, events)]]),
+    );
     const active = new Map<string, Injection>();
     const changes = events.filter((event) => event.kind === "fault-injected" || event.kind === "fault-healed");
     for (const [i, event] of changes.entries()) {
@@ -25,6 +27,10 @@ export class DisabledMembers {
         getOrAdd(spans, member, () => []).push(span);
     }
     this.#times = new Map([...spans].map(([member, own]) => [member, new SpanSet(own)]));
+  }
+
+  timeOf(member: string): SpanSet {
+    return this.#times.get(member) ?? new SpanSet([]);
   }
 
   /** The members that were disabled for any part of the spans. */
@@ -58,6 +64,21 @@ function disabledBy(
   const isCutOff = (member: string): boolean =>
     !isLinked(CLIENTS, member) || able.filter((peer) => isLinked(member, peer)).length <= members.length / 2;
   return members.filter((member) => named.includes(member) || isCutOff(member));
+}
+
+/** When a fault that works in steps was stopping, starting or removing the member, or had made it a learner. */
+function stepsOf(member: string, events: readonly RunEvent[]): Span[] {
+  const spans: Span[] = [];
+  let step: Extract<RunEvent, { kind: "fault-stepped" }> | undefined;
+  for (const event of events) {
+    const isOwnStep = event.kind === "fault-stepped" && event.member === member;
+    if (isOwnStep && event.standing !== "voting") step ??= event;
+    else if (step !== undefined && (isOwnStep || (event.kind === "fault-healed" && event.fault === step.fault))) {
+      spans.push({ startNs: step.atNs, endNs: event.atNs });
+      step = undefined;
+    }
+  }
+  return step === undefined ? spans : [...spans, { startNs: step.atNs, endNs: Infinity }];
 }
 
 /** When the member had no process, or had left the cluster. A fault on all members may restart them one by one. */

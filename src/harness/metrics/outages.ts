@@ -3,6 +3,7 @@ import { assert } from "../../base/assert.ts";
 import { getOrAdd } from "../../base/get-or-add.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
 import { IntColumn } from "../history/numbers.ts";
+import { longestFailoverNs } from "../model/failover.ts";
 import { LONG_WAIT_MIN_NS, longWaitNs } from "../model/long-wait.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../model/operations.ts";
 import type { Phase } from "../model/plan.ts";
@@ -11,6 +12,8 @@ import { HEALING_NS } from "../model/sides.ts";
 import { isWithin, lengthOf, type Span } from "./intervals.ts";
 import type { Division, LoadedTime } from "./periods.ts";
 import { SpanSet } from "./span-set.ts";
+
+const LONG_GAPS_MAX = 1000;
 
 /** The operations of which any success ends an outage. */
 type Subject = OperationClass | "writes" | "requests";
@@ -351,7 +354,9 @@ class Gaps {
     const leavesRamp = first.phase !== last.phase && first.scheduled !== undefined;
     const hasIdleStep = leavesRamp || gap.startNs < (last.scheduled?.startNs ?? -Infinity);
     const isComparable = isContiguous && !hasIdleStep && gap.startNs >= first.startNs && gap.endNs <= last.endNs;
-    if (!isComparable) {
+    // The outage of a member that a fault has disabled must not displace its stall at another time of the interval.
+    const mayBeStall = !gap.isIdle && lengthOf([gap]) >= longestFailoverNs(0) && this.#others.length < LONG_GAPS_MAX;
+    if (!isComparable || mayBeStall) {
       this.#others.push(gap);
       return false;
     }

@@ -1,14 +1,15 @@
 /** Measures the requests to each member, site and side of a fault, because pooled metrics hide one that is cut off. */
 
 import { sum } from "../../base/sum.ts";
+import type { OperationClass } from "../model/operations.ts";
 import { memberCount, memberNames, type Plan } from "../model/plan.ts";
 import { hasMeasuredRequests, type OutageSubject, type PlaceSummary, type SideSummary } from "../model/samples.ts";
 import type { Side } from "../model/sides.ts";
 import { siteOf } from "../model/topology.ts";
 import { IntervalTallies } from "./interval-tallies.ts";
-import type { Interval } from "./intervals.ts";
+import type { Interval, Span } from "./intervals.ts";
 import { requestOutagesOf } from "./outages.ts";
-import type { Division } from "./periods.ts";
+import type { Division, LoadedTime } from "./periods.ts";
 import type { ReceivedEvents } from "./received-events.ts";
 import type { SideOutages } from "./side-outages.ts";
 import type { Throttling } from "./throttling.ts";
@@ -53,20 +54,32 @@ export class Place extends IntervalTallies {
   ): PlaceSummary | null {
     const summaries = this.sum(intervals).summariesIn(intervals, percentiles, throttling);
     if (!hasMeasuredRequests(summaries)) return null;
-    // An interval in which the load went to other members is no outage of this place.
-    const isLoaded = (interval: Interval): boolean => interval.phase.loop.kind === "open" && this.has(interval);
-    const own = division.intervals.filter(isLoaded);
-    const lost = division.loaded.filter(
-      ({ isClusterLost, phase }) => isClusterLost && own.some((one) => one.phase === phase),
-    );
-    const loaded = [...own, ...lost];
-    const open = intervals.filter(isLoaded);
+    const loaded = this.#loadedTime(division);
+    const open = intervals.filter((interval) => this.#isLoaded(interval));
     return {
       name: this.name,
       members: this.members.toSorted(),
       ...summaries,
       ...requestOutagesOf(this.acknowledged.gapsIn(open, loaded, untilHeal)),
     };
+  }
+
+  /** The longest outage of a class that overlaps any of the spans; null if there is none. */
+  outage(what: OperationClass, spans: readonly Span[], division: Division): Span | null {
+    return this.acknowledged.outage(what, spans, this.#loadedTime(division));
+  }
+
+  /** An interval in which the load went to other members is no outage of this place. */
+  #isLoaded(interval: Interval): boolean {
+    return interval.phase.loop.kind === "open" && this.has(interval);
+  }
+
+  #loadedTime(division: Division): readonly LoadedTime[] {
+    const own = division.intervals.filter((interval) => this.#isLoaded(interval));
+    const lost = division.loaded.filter(
+      ({ isClusterLost, phase }) => isClusterLost && own.some((one) => one.phase === phase),
+    );
+    return [...own, ...lost];
   }
 }
 

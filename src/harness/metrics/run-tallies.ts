@@ -25,6 +25,7 @@ import { SpanSet } from "./span-set.ts";
 import { type PeriodTally, requestsOf } from "./tally.ts";
 import { TimelineTallies } from "./timeline.ts";
 import { SuccessCounts } from "./warm-up.ts";
+import { LongWaits } from "./watcher-lags.ts";
 
 /** What the plan says about a run's metrics. */
 export interface SamplesSettings {
@@ -70,6 +71,7 @@ export class RunTallies {
   readonly healthy: DivisionTallies;
   readonly series: SeriesTallies = new SeriesTallies();
   readonly timeline: TimelineTallies = new TimelineTallies();
+  readonly watcherWaits: LongWaits = new LongWaits();
   readonly successes: SuccessCounts = new SuccessCounts();
   readonly recovery: Recovery = new Recovery();
   readonly failedFailovers: FailedFailovers = new FailedFailovers();

@@ -45,7 +45,7 @@ export class SplitTracker {
 }
 
 /** A bridge names the one member that keeps all its links. It hits those that lose one. */
-function affectedBy({ members, consequence }: Extract<RunEvent, { kind: "fault-injected" }>): readonly string[] {
+export function affectedBy({ members, consequence }: Extract<RunEvent, { kind: "fault-injected" }>): readonly string[] {
   const ends = Object.entries(consequence?.links?.receivers ?? {}).flat(2);
   const isBridge = members.length > 0 && ends.length > 0 && !members.some((member) => ends.includes(member));
   return isBridge ? ends : members;

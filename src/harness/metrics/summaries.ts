@@ -2,7 +2,9 @@
 import { assert } from "../../base/assert.ts";
 import { groupBy } from "../../base/group-by.ts";
 import { sum } from "../../base/sum.ts";
+import type { Episodes } from "../model/episodes.ts";
 import type { RunEvent } from "../model/events.ts";
+import { longestFailoverNs } from "../model/failover.ts";
 import { STANDARD_PERCENTILES } from "../model/metric.ts";
 import { OPERATION_CLASSES } from "../model/operations.ts";
 import type { Phase } from "../model/plan.ts";
@@ -15,6 +17,7 @@ import type {
   OutageSubject,
   Overview,
   Samples,
+  Timeline,
   WindowSummary,
 } from "../model/samples.ts";
 import type { ServerSamples } from "../model/server.ts";
@@ -34,10 +37,13 @@ import { summaryOf } from "./percentiles.ts";
 import { type Division, Periods } from "./periods.ts";
 import type { Disturbances, RunTallies } from "./run-tallies.ts";
 import { largest, serverUsageIn } from "./server.ts";
+import { slowMemberOf } from "./slow-member.ts";
 import { SpanSet } from "./span-set.ts";
+import { stallsOf, whileAbleIn } from "./stalls.ts";
 import type { PeriodTally } from "./tally.ts";
 import { type ThrottledRun, Throttling } from "./throttling.ts";
 import { WarmUp } from "./warm-up.ts";
+import { watcherLagsOf } from "./watcher-lags.ts";
 
 const DISTRIBUTION_PER_OCTAVE = 8;
 
@@ -130,6 +136,7 @@ class Summarizer {
     const startLag = summaryOf(this.#sum(() => true).startLags);
     const overview = charted.length === 0 ? {} : { overview: this.#overview() };
     const comparisons = comparisonsOf(settings.phases, (phase) => this.#ratesOf(phase));
+    const stretches = this.#summaries(timeline);
     return {
       run,
       command,
@@ -137,7 +144,8 @@ class Summarizer {
       durationNs,
       environment,
       ...this.#cluster(),
-      stretches: this.#summaries(),
+      ...this.#service(stretches, timeline),
+      stretches,
       total: this.#summarize(intervals, { byPlace: true }),
       ...this.#healthy(),
       ...this.#openLoop(),
@@ -187,12 +195,38 @@ class Summarizer {
     };
   }
 
+  /** The members that served worse than their peers. Empty unless the members and their timing are known. */
+  #service(summaries: readonly NamedIntervalSummary[], timeline: Timeline): Episodes {
+    const { settings, named, watcherWaits: waits } = this.#tallies;
+    const { members } = settings;
+    const { events, electionTimeoutNs, environment } = this.#facts;
+    if (members === undefined || electionTimeoutNs === undefined) return {};
+    const periods = this.#periods;
+    const { intervals, loaded } = periods;
+    const run = {
+      members,
+      events,
+      intervals,
+      disabled: this.#disabled,
+      failoverNs: longestFailoverNs(electionTimeoutNs),
+    };
+    const rttsMs = (environment.roundTrips ?? []).map((one) => Math.max(one.requestedMs, one.measuredMs ?? 0));
+    const slowMember = slowMemberOf({ ...run, summaries, siteRttNs: Math.max(0, ...rttsMs) * 1e6 });
+    const writeOutageIn = (span: Span): Span | null => this.#acknowledged.outage("writes", [span], loaded);
+    return {
+      stalls: stallsOf({ ...run, places: named.places, periods, timeline }),
+      watcherLags: watcherLagsOf({ ...run, waits, writeOutageIn }),
+      ...(slowMember && { slowMember }),
+    };
+  }
+
   #sum(isChosen: (interval: Interval) => boolean): PeriodTally {
     return this.#tallies.named.total.sum(this.#periods.intervals.filter(isChosen));
   }
 
   /** One summary per interval name, in order of first occurrence. */
-  #summaries(): readonly NamedIntervalSummary[] {
+  #summaries(timeline: Timeline): readonly NamedIntervalSummary[] {
+    const failoverNs = longestFailoverNs(this.#facts.electionTimeoutNs ?? 0);
     return [...groupBy(this.#periods.intervals, ({ name }) => name)].map(([name, spans]) => {
       const [{ phase, faults, isRelist, startNs }] = spans as [Interval];
       const disabled = this.#disabled.in(spans);
@@ -206,6 +240,7 @@ class Summarizer {
         ...(spans.length > 1 && { occurrences: spans.length }),
         ...(this.#tallies.settings.plannedIntervals?.includes(name) === false && { isUnplanned: true }),
         ...(disabled.length > 0 && { disabled }),
+        ...whileAbleIn(spans, { timeline, disabled: this.#disabled, failoverNs }),
         ...this.#summarize(spans, { byPlace: true }),
       };
     });

@@ -16,6 +16,7 @@ import { type AcknowledgedPut, Backlog } from "./backlog.ts";
 import { isWithin, type Span } from "./intervals.ts";
 import type { SamplesSettings } from "./run-tallies.ts";
 import type { TimelineTallies } from "./timeline.ts";
+import type { LongWaits } from "./watcher-lags.ts";
 
 interface WatchedSegment {
   readonly watchEvents: WatchEvents;
@@ -37,6 +38,8 @@ interface WatchedRange extends Pick<WatchSelection, "from" | "to"> {
 interface WatcherState {
   readonly backlog: Backlog;
   member: string;
+  /** When it came to that member. */
+  attachedNs: number;
   /** It does not fall when a new watch replays events, since the watcher has had those. */
   seenRevision: number;
   /** The timeline has the watcher's lag up to this time. */
@@ -47,6 +50,7 @@ interface WatcherState {
 
 export class WatchLag {
   readonly #timeline: TimelineTallies;
+  readonly #waits: LongWaits;
   readonly #watcherCount: number;
   readonly #phases: ReadonlySet<string>;
   readonly #watchers = new Map<number, WatcherState>();
@@ -55,7 +59,8 @@ export class WatchLag {
   #pending: KeyedPut[] = [];
   #restores = 0;
 
-  constructor({ phases, watcherCount = 0 }: SamplesSettings, timeline: TimelineTallies) {
+  constructor({ phases, watcherCount = 0 }: SamplesSettings, timeline: TimelineTallies, waits: LongWaits) {
+    this.#waits = waits;
     this.#timeline = timeline;
     this.#watcherCount = watcherCount;
     this.#phases = new Set(phases.filter(({ loop }) => loop.kind === "open").map(({ name }) => name));
@@ -107,7 +112,7 @@ export class WatchLag {
     const { from = "", to = null } = selects ?? {};
     const newRange = (): WatchedRange => ({ from, to, backlog: new Backlog(), watchers: [] });
     const { backlog, watchers } = getOrAdd(this.#ranges, JSON.stringify([from, to]), newRange);
-    const watcher = { backlog, member, seenRevision: 0, countedNs: atNs, openings: [] };
+    const watcher = { backlog, member, attachedNs: atNs, seenRevision: 0, countedNs: atNs, openings: [] };
     watchers.push(watcher);
     return watcher;
   }
@@ -148,6 +153,7 @@ export class WatchLag {
     while ((watcher.openings[0]?.atNs ?? Infinity) <= untilNs) {
       const { atNs, member, revision } = watcher.openings.shift() as WatcherRecord;
       this.#count(watcher, atNs);
+      if (watcher.member !== member) watcher.attachedNs = atNs;
       watcher.member = member;
       watcher.seenRevision = Math.max(watcher.seenRevision, revision - 1);
     }
@@ -157,7 +163,9 @@ export class WatchLag {
   #count(watcher: WatcherState, endNs: number): void {
     const { backlog, member, seenRevision, countedNs } = watcher;
     if (endNs <= countedNs) return;
-    this.#timeline.addWait(member, { startNs: countedNs, endNs }, backlog.oldestAfter(seenRevision));
+    const acknowledgedNs = backlog.oldestAfter(seenRevision);
+    this.#timeline.addWait(member, { startNs: countedNs, endNs }, acknowledgedNs);
+    this.#waits.add(member, acknowledgedNs, endNs, watcher.attachedNs);
     watcher.countedNs = endNs;
   }
 }

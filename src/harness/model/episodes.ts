@@ -1,5 +1,7 @@
 /** The worst case in a run of each condition that no guarantee forbids, and that no request's latency shows. */
 
+import type { OperationClass } from "./operations.ts";
+
 interface Episode {
   /** 0 if the run looked for the condition and never found it. */
   readonly durationNs: number;
@@ -58,6 +60,36 @@ export interface Deposition {
   readonly count: number;
 }
 
+/** No request of one class succeeded through a member, while other members served. */
+export interface Stall extends Episode {
+  readonly member: string;
+  readonly what: OperationClass;
+  /** The longest part of the duration in which no fault had disabled the member. `interval` is that of this part. */
+  readonly unexplainedNs: number;
+}
+
+/** The plan's watchers lacked an acknowledged put for longer than the faults of that time explain. */
+export interface WatcherLag extends Episode {
+  readonly members: readonly string[];
+  /** The longest part of the duration in which no fault had hit those members. */
+  readonly unexplainedNs: number;
+  /** Set if that part began with the heal of this fault. */
+  readonly healed?: string;
+  /** Set if the members were on the side `others` of the interval's faults. */
+  readonly isOfOthers?: true;
+}
+
+/** The median latency of one class through a member was many times that through its peers. */
+export interface SlowMember {
+  readonly member: string;
+  readonly what: OperationClass;
+  readonly interval: string;
+  readonly p50Ns: number;
+  readonly peers: readonly string[];
+  /** The highest median among `peers`. */
+  readonly peersP50Ns: number;
+}
+
 /** Each is absent if the run could not observe it, and up to 0.8.0. */
 export interface Episodes {
   readonly leaderOverlap?: LeaderOverlap;
@@ -66,4 +98,10 @@ export interface Episodes {
   readonly catchUp?: CatchUp;
   /** Also absent if there was none. */
   readonly deposition?: Deposition;
+  /** The worst of each member that had any, the worst first. Added when a run of 0.9.0 is read, as is the next. */
+  readonly stalls?: readonly Stall[];
+  /** The worst that outlasted a heal, and the worst other one. */
+  readonly watcherLags?: readonly WatcherLag[];
+  /** Also absent if there was none, and up to 0.9.0. */
+  readonly slowMember?: SlowMember;
 }

@@ -243,6 +243,8 @@ export interface NamedIntervalSummary extends IntervalSummary {
   readonly isUnplanned?: true;
   /** The members that a fault took out, cut off or singled out for any part of the time. Absent if there are none. */
   readonly disabled?: readonly string[];
+  /** The requests to those members in the rest of the time, apart from a failover. Absent if none, and up to 0.9.0. */
+  readonly whileAble?: readonly (RequestCounts & { readonly member: string; readonly durationNs: number })[];
 }
 
 /** The results of one closed-loop phase, which measures maximum throughput. */

@@ -26,6 +26,7 @@ import { ACCOUNT_ENTRY, SAMPLES, SERVER } from "./formats/samples.ts";
 import { VERDICT } from "./formats/verdict.ts";
 import { RunFileError } from "./run-file-error.ts";
 import { typedEvent, typedVerdict } from "./upgrade/causes.ts";
+import { withMemberEpisodes } from "./upgrade/episodes.ts";
 import { typedSamples } from "./upgrade/qualifiers.ts";
 import { standardCommand, standardVerdict } from "./upgrade/spellings.ts";
 
@@ -168,7 +169,7 @@ export function hasAppRecords(folder: string): boolean {
 }
 
 export function readSamples(folder: string): Samples {
-  const samples = typedSamples(readJson(folder, RUN_FILES.samples, SAMPLES));
+  const samples = withMemberEpisodes(typedSamples(readJson(folder, RUN_FILES.samples, SAMPLES)));
   return { ...samples, command: standardCommand(samples.command) };
 }
 

@@ -6,6 +6,7 @@ import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
 import { leaderOverlapOf } from "../../../src/harness/metrics/leader-overlap.ts";
+import { slowMemberOf } from "../../../src/harness/metrics/slow-member.ts";
 import { evaluateRunThresholds, readThresholds } from "../../../src/harness/metrics/thresholds.ts";
 import { OPERATIONS } from "../../../src/harness/model/operations.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
@@ -18,6 +19,7 @@ import { metricWords } from "../../../src/harness/report/text/metric-change.ts";
 import { samplesOfRun } from "../../../src/harness/run/evaluate/samples.ts";
 import { SAMPLES_MAX, ServerTrack } from "../../../src/harness/run/observe/server-track.ts";
 import { SAMPLES } from "../../../src/harness/stored/formats/samples.ts";
+import { withMemberEpisodes } from "../../../src/harness/stored/upgrade/episodes.ts";
 import { serviceLevelsOf } from "../../../src/harness/suite/previous/service-levels.ts";
 import { verdictOf } from "../reproduce/failures.ts";
 import { partitionedRun } from "./partitioned-run.ts";
@@ -89,10 +91,12 @@ function run({
   step = 2,
   leases = [],
   plan = PLAN,
+  roundTrips = undefined,
 } = {}) {
   const operations = new Operations();
   const watchEvents = new WatchEvents(operations.texts);
   const { members, phases, keys } = operations.texts;
+  const deliveries = [];
   for (let i = 0; i < END * 30; i++) {
     const member = MEMBERS[i % 3];
     const dueNs = Math.round((i * S) / 30);
@@ -105,9 +109,13 @@ function run({
       continue;
     }
     operations.complete(row, Math.round(served * S) + 1e6, i + 2);
-    const event = { kind: "put", key, value: row, revision: i + 2, version: i + 1 };
-    watchEvents.write(0, members.code("n2"), Math.round(deliver(served) * S) + 1e6, event);
+    deliveries.push([
+      Math.round(deliver(served) * S) + 1e6,
+      { kind: "put", key, value: row, revision: i + 2, version: i + 1 },
+    ]);
   }
+  for (const [atNs, event] of deliveries.sort(([a], [b]) => a - b))
+    watchEvents.write(0, members.code("n2"), atNs, event);
   const all = [
     { atNs: 0, kind: "phase-started", phase: "steady" },
     { atNs: 0, kind: "leader", member: "n1", term: 2 },
@@ -122,12 +130,13 @@ function run({
     residentBytes: MEMBERS.map((member) => megabytes(member, at) * 1e6),
     residentOf: Object.fromEntries(MEMBERS.map((member) => [member, megabytes(member, at) * 1e6])),
   }));
-  const recorder = { operations, watchEvents, leases, account: { entries: [] } };
+  const watchers = [{ type: "watcher", what: "opened", watcher: 0, member: "n2", atNs: 0, revision: 1 }];
+  const recorder = { operations, watchEvents, watchers, leases, account: { entries: [] } };
   const measured = samplesOfRun("r", {
     plan,
     registry: BUILT_IN,
     command: "faultline run p",
-    subject: { plan, cluster: { members: MEMBERS.map((name) => ({ name })) }, machine: {} },
+    subject: { plan, cluster: { members: MEMBERS.map((name) => ({ name })) }, machine: {}, roundTrips },
     load: {
       driver: { recorder },
       saturated: [],
@@ -149,7 +158,7 @@ function decide(samples, text: string) {
   return evaluateRunThresholds(thresholds, samples, PASS)[0];
 }
 
-const LIMITS = { errors: "1%", memory: "100MB", "lost-leases": "1", elections: "1" };
+const LIMITS = { errors: "1%", memory: "100MB", "lost-leases": "1", elections: "1", p50: "5ms" };
 
 /** The run's lines. A threshold must accept the metric of each, and fail the run. */
 function lines(scenario): string[] {
@@ -303,11 +312,135 @@ test("requests that wait for the heal instead of failing are an impact", () => {
 test("watchers that lag on a member that no fault hit are an impact, unless the cluster was down", () => {
   const deliver = (at) => (within(at, 12, 24) ? 24 : at);
   assert.deepEqual(lines({ deliver }), [
-    "lag: watchers on members that no fault hit were up to 12.0 s behind during cut (watch-lag@others.cut.max)",
+    "lag: watchers on n2 were up to 12.0 s behind during cut, although no fault had hit that member (watch-lag@others.cut.max)",
   ]);
   assert.deepEqual(lines({ deliver, serve: failing(MEMBERS, 12.5, 24) }), []);
   const exit = { atNs: 12 * S, kind: "member-exited", member: "n2", planned: true, crashed: false };
   assert.deepEqual(lines({ deliver, events: [...fault(takingOut("n1")), exit] }), [], "the watcher's member was down");
+});
+
+/** The requests to the member wait until the end of each period. */
+function waiting(member: string, ...periods: number[][]) {
+  return (through, at) => (through === member && periods.find(([from, to]) => within(at, from, to))?.[1]) || at;
+}
+
+/** A fault on all members that restarts each for a second, at these times. */
+function rolling(from: number, to: number, times: number[]) {
+  const restarts = MEMBERS.map((member, i) => ({
+    atNs: (times[i] + 1) * S,
+    kind: "member-started",
+    member,
+    pid: 1,
+    downSinceNs: times[i] * S,
+  }));
+  return [...fault({ members: MEMBERS, consequence: { demands: "floor" } }, from, to), ...restarts];
+}
+
+test("a stall is hidden only by the faults of its own time", () => {
+  const earlier = rolling(2, 8, [2, 4, 6]).map((event) => ("fault" in event ? { ...event, fault: "roll" } : event));
+  assert.deepEqual(lines({ events: [...earlier, ...fault(LINK)], serve: waiting("n3", [15, 25]) }), [
+    "stalled: no put through n3 succeeded for 10.0 s during cut, while other members served (put@n3.cut.outage)",
+  ]);
+  const events = rolling(10, 30, [10, 12, 14]);
+  assert.deepEqual(lines({ events, serve: waiting("n1", [20, 28]) }), [
+    "stalled: no put through n1 succeeded for 8.10 s during cut, while other members served (put@n1.cut.outage)",
+  ]);
+  assert.deepEqual(lines({ events, serve: waiting("n1", [40, 48]) }), [
+    "stalled: no put through n1 succeeded for 8.10 s after cut, while other members served (put@n1.after-cut.outage)",
+  ]);
+  assert.deepEqual(lines({ events, serve: waiting("n1", [10, 15]) }), [], "its own restart");
+});
+
+test("the outage of a disabled member hides neither its stall in another round, nor the part after the heal", () => {
+  const events = [...fault(takingOut("n3"), 10, 25), ...fault(takingOut("n1"), 35, 50)];
+  assert.deepEqual(lines({ events, serve: waiting("n3", [10, 25]) }), []);
+  assert.deepEqual(lines({ events, serve: waiting("n3", [10, 25], [40, 47]) }), [
+    "stalled: no put through n3 succeeded for 7.03 s during cut, while other members served (put@n3.cut.outage)",
+  ]);
+  assert.deepEqual(lines({ events: fault(takingOut("n3")), serve: waiting("n3", [10, 38]) }), [
+    "stalled: no put through n3 succeeded for 28.0 s, 8.00 s of that after cut, while no fault had disabled it and other members served (put@n3.after-cut.outage)",
+  ]);
+});
+
+test("one member's errors do not hide another's stall", () => {
+  const serve = (member, at) => (member === "n2" ? waiting("n2", [40, 48])(member, at) : failing(["n3"])(member, at));
+  assert.match(lines({ serve }).join("\n"), /^errors: .* through n3 .*\nstalled: no put through n2 /);
+});
+
+test("the errors of a member count outside the time in which the same fault had disabled it", () => {
+  const serve = (member, at) => (member === "n1" && within(at, 20, 50) && Math.round(at * 10) % 2 === 0 ? null : at);
+  assert.match(
+    lines({ events: rolling(10, 50, [10, 12, 14]), serve }).join(),
+    /^errors: 4\d.\d % of all requests through n1 failed during cut while no fault had disabled it, against 0 % through n2, n3 \(request@n1.cut.errors\)$/,
+  );
+});
+
+test("watchers that stay behind for longer than a failover after the heal are an impact", () => {
+  const events = fault(takingOut("n2"));
+  const until = (end: number) => (at) => (within(at, 10, end) ? end : at);
+  assert.deepEqual(lines({ events, deliver: until(39) }), [
+    "lag: watchers on n2 were still behind 9.00 s after cut healed, by up to 29.0 s (watch-lag.cut.max)",
+  ]);
+  assert.deepEqual(lines({ events, deliver: until(34) }), []);
+  const silent = [events[0], { ...events[1], silenceNs: 20 * S }];
+  assert.match(lines({ events: silent, deliver: until(39) }).join(), /^lag: /, "TCP explains it, but it is an outage");
+  const again = [...events, ...fault(takingOut("n2"), 32, 38, "b")];
+  assert.deepEqual(lines({ events: again, deliver: until(39) }), []);
+});
+
+test("a lag is hidden only by the faults of its own time", () => {
+  const events = [...fault(takingOut("n2"), 5, 20), ...fault(takingOut("n1"), 25, 40)];
+  assert.match(
+    lines({ events, deliver: (at) => (within(at, 27, 39) ? 39 : at) }).join(),
+    /^lag: watchers on n2 were up to 12.0 s behind during cut, although no fault had hit that member/,
+  );
+});
+
+/** Every put takes 1 ms, and those through n3 take `ms` more in the period. */
+function slowed(ms: number, from = 10, to = 30) {
+  return (member, at) => (member === "n3" && within(at, from, to) ? at + ms / 1000 : at);
+}
+
+const SLOW_DISK = { members: ["n3"], consequence: { demands: "floor", impaired: ["n3"] } };
+
+test("a member that is ten times slower than the others is named, with or without a fault", () => {
+  assert.match(
+    lines({ events: fault(SLOW_DISK), serve: slowed(39.5) }).join(),
+    /^slow: the median put through n3 took 40 times as long as through n1, n2 during cut: 40.\d ms against 1.0\d ms \(put@n3.cut.p50\)$/,
+  );
+  assert.match(lines({ events: fault(SLOW_DISK, 10, 14), serve: slowed(40, 10, 14) }).join(), /^slow: /);
+  assert.match(lines({ events: [], serve: slowed(40, 0, END) }).join(), /^slow: .* in steady: /);
+  assert.match(lines({ events: fault(takingOut("n3")), serve: slowed(40, 30, END) }).join(), /^slow: .* after cut: /);
+});
+
+test("a member is not called slow for a small factor, a few samples, or the seconds after a heal", () => {
+  assert.deepEqual(lines({ events: fault(SLOW_DISK), serve: slowed(8) }), []);
+  assert.deepEqual(lines({ events: fault(SLOW_DISK, 10, 11.5), serve: slowed(40, 10, 11.5) }), []);
+  assert.deepEqual(lines({ events: fault(takingOut("n3"), 10, 56), serve: waiting("n3", [10, 59]) }), []);
+  const medianOf = (p50Ns: number) => ({ classes: [{ class: "get-serializable", latency: { count: 1000, p50Ns } }] });
+  const places = MEMBERS.map((name) => ({ name, ...medianOf(name === "n3" ? 900e3 : 60e3) }));
+  const summaries = [{ name: "steady", startNs: 0, durationNs: END * S, places }];
+  const quick = { members: MEMBERS, events: [], intervals: [], summaries, siteRttNs: 0, failoverNs: 5 * S };
+  assert.equal(slowMemberOf(quick), undefined, "medians below a millisecond");
+});
+
+test("a site or a network fault explains a slow member, but only as far as its delay goes", () => {
+  const count = (links: object, ms: number): number => {
+    const consequence = { links: { ...cutOf(["n1", "n3"], ["n2", "n3"]).links, ...links } };
+    return lines({ events: fault({ members: ["n3"], consequence, onlyDelays: true }), serve: slowed(ms) }).length;
+  };
+  const delay = { effect: "delay", delayMs: 20 };
+  assert.deepEqual([count(delay, 80), count({ effect: "unreliable" }, 400), count(delay, 400)], [0, 0, 1]);
+  const roundTrips = [{ requestedMs: 40, measuredMs: 41 }];
+  const inSites = (ms: number): number => lines({ events: [], roundTrips, serve: slowed(ms, 0, END) }).length;
+  assert.deepEqual([inSites(80), inSites(400)], [0, 1]);
+});
+
+test("a run of 0.9.0 keeps its lines on a stall and a lag", () => {
+  const measured = run({ serve: waiting("n3", [10, 30]), deliver: (at) => (within(at, 12, 24) ? 24 : at) });
+  const stored = { ...measured, stalls: undefined, watcherLags: undefined };
+  assert.deepEqual(impactFacts(withMemberEpisodes(stored)), impactFacts(measured));
+  assert.equal(impactFacts(measured).length, 2);
 });
 
 function caughtUp(at: number, ...members: string[]) {

@@ -4,23 +4,23 @@
 
 import { groupBy } from "../../../base/group-by.ts";
 import type { AppRecord } from "../../apps/model/checks.ts";
-import { splitMetricName } from "../../model/metric.ts";
-import type { ConfinedPath } from "../../stored/confined-path.ts";
-import { type MissedInterval, missedIntervals } from "./missed-intervals.ts";
 import { stepOf } from "../../checks/steps.ts";
 import { divergenceLines, divergenceTitle, showedNs } from "../../model/divergence.ts";
 import { dumpedMembers, isBookkeeping, type LoggedFailure } from "../../model/events.ts";
 import { clip, formatTimestamp, plural } from "../../model/format.ts";
 import { DUMP_START } from "../../model/goroutine-dump.ts";
 import type { OperationRecord } from "../../model/history.ts";
+import { splitMetricName } from "../../model/metric.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import { redact } from "../../secrets/known.ts";
+import type { ConfinedPath } from "../../stored/confined-path.ts";
 import { openRunHistory } from "../../stored/open-run.ts";
 import { hasNoDeliveries } from "../../stored/reader.ts";
 import { logOf, readAppRecords, readEvents, readPlan, readSamples, readVerdict } from "../../stored/run-files.ts";
 import { eventText } from "../text/event.ts";
 import { goroutineExcerpt } from "./goroutines.ts";
 import { type LogLine, linesOf, readableLine, readLastLines, readMemberLog } from "./member-log.ts";
+import { type MissedInterval, missedIntervals } from "./missed-intervals.ts";
 import { notableLines } from "./notable-lines.ts";
 import { readStorageLogs, type StorageLogs, withSnapshots } from "./storage-log.ts";
 

@@ -37,7 +37,8 @@ export function missedIntervals(
     const named = intervals.filter(({ name }) => name === where);
     const pooled = intervals.filter(
       ({ faults, phase }) =>
-        (where !== HEALTHY || faults.length === 0) && (![HEALTHY, OPEN_LOOP].includes(where) || phase.loop.kind === "open"),
+        (where !== HEALTHY || faults.length === 0) &&
+        (![HEALTHY, OPEN_LOOP].includes(where) || phase.loop.kind === "open"),
     );
     const own = named.length > 0 ? named : pooled;
     const first = own.find(({ faults }) => faults.length > 0) ?? own[0];
@@ -55,8 +56,13 @@ export function missedIntervals(
 }
 
 /** The periods that may have set the value of a measure, the worst first. */
-function incidentsOf(what: string, measure: string, { applications = [], overview, timeline }: Samples): readonly Span[] {
-  const longestFirst = (spans: readonly Span[]) => spans.toSorted((a, b) => b.endNs - b.startNs - (a.endNs - a.startNs));
+function incidentsOf(
+  what: string,
+  measure: string,
+  { applications = [], overview, timeline }: Samples,
+): readonly Span[] {
+  const longestFirst = (spans: readonly Span[]) =>
+    spans.toSorted((a, b) => b.endNs - b.startNs - (a.endNs - a.startNs));
   const periods = applications.find(({ app }) => app === what)?.periods;
   if (periods !== undefined && measure === "view-lag") return longestFirst(periods.flatMap(({ lags }) => lags));
   if (periods !== undefined && measure.startsWith("call-")) {

@@ -64,7 +64,8 @@ function despiteKills({ thresholds = [], evidence }: Trial, kills: readonly Outs
   if (kills.length === 0 || !thresholds.some(({ verdict }) => verdict === "missed")) return {};
   const reason = outsideKillText(kills);
   const results = thresholds.map(
-    (result): ThresholdResult => (result.verdict === "missed" ? { ...result, verdict: "inconclusive", reason } : result),
+    (result): ThresholdResult =>
+      result.verdict === "missed" ? { ...result, verdict: "inconclusive", reason } : result,
   );
   const lowered = evidence.map((piece) => {
     const result = results.find(({ text }) => text === sourceName(piece, "threshold"));

@@ -105,6 +105,7 @@ const namedInterval = interval.extend({
   occurrences: number.optional(),
   isUnplanned: z.literal(true).optional(),
   disabled: texts.optional(),
+  whileAble: z.array(z.object({ member: text, ok: number, errors: number, durationNs: number })).optional(),
 });
 
 const episode = z.object({ durationNs: number, interval: text.optional() });
@@ -125,6 +126,20 @@ const episodes = {
       unanswered: number.optional(),
       unexpected: z.object({ member: text, interval: text.optional() }).optional(),
     })
+    .optional(),
+  stalls: z.array(episode.extend({ member: text, what: operationClass, unexplainedNs: number })).optional(),
+  watcherLags: z
+    .array(
+      episode.extend({
+        members: texts,
+        unexplainedNs: number,
+        healed: text.optional(),
+        isOfOthers: z.literal(true).optional(),
+      }),
+    )
+    .optional(),
+  slowMember: z
+    .object({ member: text, what: operationClass, interval: text, p50Ns: number, peers: texts, peersP50Ns: number })
     .optional(),
   deposition: z.object({ member: text, interval: text, count: number }).optional(),
   catchUp: z

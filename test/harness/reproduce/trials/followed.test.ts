@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { fixedResult } from "../../../../src/commands/fixed.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { observationOf } from "../../../../src/harness/reproduce/bisect/failure.ts";
 import { shrinkRun } from "../../../../src/harness/reproduce/shrink/shrink-run.ts";
 import { testFix } from "../../../../src/harness/reproduce/trials/fixed.ts";
 import { chooseFollowed, hasFollowed, nameOf } from "../../../../src/harness/reproduce/trials/followed.ts";
@@ -13,7 +14,7 @@ import { type Trial, trialOf } from "../../../../src/harness/reproduce/trials/tr
 import { Series } from "../../../../src/harness/run/series/series.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
 import { FakeContext } from "../../run/series/series-context.ts";
-import { CRASH, doubt, EXPIRY, verdictOf } from "../failures.ts";
+import { CRASH, doubt, EXPIRY, VALID, verdictOf } from "../failures.ts";
 import { planWith, trialWith, verdictWith } from "../thresholds.ts";
 
 const PLAN = planWith(["put.run.max < 9s", "put.run.outage > 1s", "put.run.outage < 5s"]);
@@ -114,6 +115,42 @@ test("a new build that misses the threshold, or another, exits with 1, and one t
     "unknown 1 the new build missed another threshold (put.run.max < 9s), in run 2",
     "broken 2 the new build fails in another way (crash), in run 2",
   ]);
+});
+
+const KILL = { atNs: 5e9, kind: "member-exited", member: "n2", code: null, signal: "SIGKILL", planned: false };
+
+/** A run that has missed the limit on its outage, and in which n2 exited in this way. */
+function afterExit(exit: object = {}, facts = {}): Trial {
+  const verdict = verdictWith(PLAN, { "put.run.outage": 8, "put.run.max": 1 }, { facts });
+  return trialOf(verdict, [{ ...KILL, crashed: false, ...exit }]);
+}
+
+test("a threshold that is missed after a kill from outside proves nothing to shrink, fixed or bisect", async () => {
+  const followed = chooseFollowed("plan", null, PLAN, "put.run.outage < 5s");
+  for (const exit of [{}, { signal: "SIGTERM" }, { signal: null, code: 0 }]) {
+    const killed = afterExit(exit);
+    assert.equal(hasFollowed(killed, followed), false);
+    const { kind, reason } = observationOf(killed, followed);
+    assert.equal(kind, "inconclusive");
+    assert.match(reason, /8.00 s .*, but n2 was (killed|stopped) from outside the plan$/);
+  }
+  for (const name of [undefined, "put.run.outage < 5s"])
+    assert.throws(() => chosen(afterExit(), name), /RUN could not decide the threshold put.run.outage < 5s: .* n2 was/);
+  const unreproduced = await verify([afterExit()], [run(2)], "put.run.outage < 5s");
+  assert.match(unreproduced.text, /^none of 15 runs of the old build could decide .* from outside the plan$/);
+  const once = await verify([run(25)], [run(2), run(2), afterExit(), run(2)], "put.run.outage < 5s");
+  assert.deepEqual([once.kind, once.new.failed], ["fixed", 0]);
+  assert.equal((await verify([run(25)], [afterExit()], "put.run.outage < 5s")).outcome.exitCode, 3);
+});
+
+test("waiver killed-member stops at a violation, at an out-of-memory kill, and at a member's own exit", () => {
+  const followed = chooseFollowed("plan", null, PLAN, "put.run.outage < 5s");
+  const violated = afterExit({}, { checks: [{ ...VALID, verdict: "invalid" }] });
+  assert.deepEqual([violated.status, chosen(violated)], ["FAIL", "watch"]);
+  const outOfMemory = afterExit({ crashed: true }, { crashed: ["n2"] });
+  assert.deepEqual([hasFollowed(outOfMemory, followed), chosen(outOfMemory)], [true, "crash"]);
+  const failedJoin = afterExit({ signal: null, code: 1 });
+  assert.equal(hasFollowed(failedJoin, followed), true);
 });
 
 test("a run that is inconclusive, or has no value that meets the threshold, proves no fix", async () => {

@@ -1,6 +1,6 @@
 /** One thing that a run recorded and that an operator would call an incident, although no guarantee forbids it. */
 
-interface Statement {
+export interface Statement {
   /** Who had it, how large it was, and during which fault. It continues the label, and has no full stop. */
   readonly text: string;
   /** The metric that has the value in `text`, unless that says otherwise. A threshold must be able to name it. */

@@ -1,6 +1,7 @@
-/** The impacts on what members served: one fared much worse than its peers, although no fault had disabled it. */
+/** The impacts on what members served: one fared much worse than its peers, beyond what the faults implied. */
 
-import { formatDuration, formatShare } from "../../../model/format.ts";
+import type { CatchUp, Stall, WatcherLag } from "../../../model/episodes.ts";
+import { formatCount, formatDuration, formatShare } from "../../../model/format.ts";
 import { joinMetricName, WHOLE_RUN } from "../../../model/metric.ts";
 import { OPERATIONS } from "../../../model/operations.ts";
 import {
@@ -12,85 +13,144 @@ import {
   workloadEntries,
 } from "../../../model/samples.ts";
 import { disturbedIntervals, failoverNs, nameForThresholds, overlapText, sinceText, whenText } from "./context.ts";
-import type { Impact } from "./impact.ts";
+import type { Impact, Statement } from "./impact.ts";
 
 /** A member stands out if its value is this many times a peer's. */
 const FACTOR = 3;
 const SHARE_MARGIN = 0.1;
 /** Fewer errors, or fewer requests to the peer, could be chance. */
 const REQUESTS_MIN = 5;
+/** A part that is shorter than the whole by less than this is not told from it. */
+const PART_MARGIN_NS = 1e9;
+const ALL_REQUESTS = "request";
 
-/** The requests of one subject through one member. */
-interface Sent {
-  readonly member: string;
-  readonly what: string;
-  readonly label: string;
+interface Counts {
   readonly errors: number;
   readonly count: number;
 }
 
-interface MemberImpact extends Impact {
+/** The requests of one subject through one member. */
+interface Sent extends Counts {
   readonly member: string;
-  /** For how long the member did not serve, by which impacts of one kind are ranked. */
-  readonly sizeNs: number;
+  readonly what: string;
+  readonly label: string;
+  /** The time in which they were sent. */
+  readonly durationNs: number;
+  /** Set if they leave out the time in which a fault had disabled the member. */
+  readonly isPartial?: boolean;
+  /** Set if they only serve for comparison, because other subjects have the same requests. */
+  readonly isOnlyPeer?: boolean;
 }
 
-/** A member that fails its requests also has an outage and is behind, so it gets only one of those lines. */
+interface MemberImpact extends Impact {
+  readonly member: string;
+  readonly interval: string | undefined;
+}
+
+/** A member that fails its requests also has an outage and is behind, so one incident gets only one of those lines. */
 export function serviceImpacts(samples: Samples): readonly Impact[] {
   // Earlier releases did not record which members the faults had disabled.
   const intervals = samples.electionTimeoutNs === undefined ? [] : disturbedIntervals(samples);
-  const worst = (find: (interval: NamedIntervalSummary, samples: Samples) => readonly MemberImpact[]) =>
-    intervals.flatMap((interval) => find(interval, samples)).sort((a, b) => b.sizeNs - a.sizeNs)[0];
-  const unserved = worst(errorImpacts) ?? worst(outageImpacts);
-  const lagging = worst(watchImpacts);
-  const behind = catchUpImpact(samples);
-  return [unserved, lagging, behind?.member === unserved?.member ? undefined : behind].flatMap((one) => one ?? []);
+  const [failing] = intervals.flatMap((one) => errorImpacts(one, samples)).sort((a, b) => b.sizeNs - a.sizeNs);
+  const isBeside = (member: string, fault: string, other: MemberImpact | Stall | undefined): boolean =>
+    other?.member === member && isOfFault(other.interval, fault, samples);
+  const { catchUp } = samples;
+  const behind = catchUp && !isBeside(catchUp.member, catchUp.fault, failing) ? catchUpImpact(catchUp, samples) : null;
+  const isStated = (stall: Stall): boolean =>
+    (stall.member === failing?.member && isSameIncident(stall.interval, failing.interval, samples)) ||
+    (behind !== null && stall.member === catchUp?.member && stall.interval === `after-${catchUp.fault}`);
+  // Without faults, the line `worst` has a member's outage.
+  const stall = intervals.length === 0 ? undefined : samples.stalls?.find((one) => !isStated(one));
+  return [
+    failing ?? [],
+    stall ? stallImpact(stall, samples) : [],
+    slowImpacts(samples),
+    lagImpacts(samples),
+    behind ?? [],
+  ].flat();
 }
 
-/** The members that no fault had disabled in the interval. A threshold cannot name one that joined later. */
-function ableMembers({ places = [], disabled = [] }: NamedIntervalSummary, samples: Samples): readonly PlaceSummary[] {
-  const initial = samples.initialMembers ?? [];
-  return places.filter(({ name }) => initial.includes(name) && !disabled.includes(name));
+/** Whether the interval is that of the fault, or the one after it. */
+function isOfFault(interval: string | undefined, fault: string, { stretches = [] }: Samples): boolean {
+  return (
+    interval === `after-${fault}` || stretches.some(({ name, faults }) => name === interval && faults.includes(fault))
+  );
 }
 
-function errorImpacts(interval: NamedIntervalSummary, samples: Samples): readonly MemberImpact[] {
-  const all = ableMembers(interval, samples).flatMap(sentThrough);
-  const occurrenceNs = interval.durationNs / (interval.occurrences ?? 1);
+function isSameIncident(one: string | undefined, other: string | undefined, samples: Samples): boolean {
+  const faults = samples.stretches?.flatMap((interval) => interval.faults) ?? [];
+  return one === other || faults.some((fault) => isOfFault(one, fault, samples) && isOfFault(other, fault, samples));
+}
+
+/** The interval as a metric names it. */
+function whereOf(interval: string | undefined, { stretches = [] }: Samples): string {
+  const summary = stretches.find(({ name }) => name === interval);
+  return summary === undefined ? WHOLE_RUN : nameForThresholds(summary);
+}
+
+/** The requests through each member while no fault had disabled it. A threshold cannot name one that joined later. */
+function sentIn(interval: NamedIntervalSummary, { initialMembers = [] }: Samples): readonly Sent[] {
+  const { places = [], disabled = [], whileAble = [], durationNs } = interval;
+  const able = places.filter(({ name }) => !disabled.includes(name));
+  const ofAll = { what: ALL_REQUESTS, label: "all" };
+  return [
+    ...able.flatMap(sentThrough).map((sent) => ({ ...sent, durationNs })),
+    // Of a member that was disabled for a part of the time, only the sum of all classes is known.
+    ...whileAble.map(({ ok, ...own }) => ({ ...own, ...ofAll, count: ok + own.errors, isPartial: true })),
+    ...able.flatMap(({ name: member, requests }) =>
+      requests === undefined ? [] : { member, ...ofAll, ...countsOf(requests), durationNs, isOnlyPeer: true },
+    ),
+  ].filter(({ member }) => initialMembers.includes(member));
+}
+
+/** `sizeNs` is for how long the member did not serve, by which the cases are ranked. */
+function errorImpacts(
+  interval: NamedIntervalSummary,
+  samples: Samples,
+): readonly (MemberImpact & { readonly sizeNs: number })[] {
+  const all = sentIn(interval, samples);
+  const occurrenceNs = ({ durationNs }: Sent): number => durationNs / (interval.occurrences ?? 1);
   // A failover costs each member a few seconds of its requests, and not all the same number.
   const standsOut = (own: Sent, peer: Sent): boolean => {
     const excess = shareOf(own) - shareOf(peer);
     if (peer.what !== own.what || own.errors < REQUESTS_MIN || peer.count < REQUESTS_MIN) return false;
-    const isLong = excess * occurrenceNs >= failoverNs(samples);
+    const isLong = excess * occurrenceNs(own) >= failoverNs(samples);
     return isLong && excess >= SHARE_MARGIN && shareOf(own) >= FACTOR * shareOf(peer);
   };
   return all.flatMap((own) => {
-    const peers = all.filter((peer) => standsOut(own, peer));
+    const peers = own.isOnlyPeer ? [] : all.filter((peer) => standsOut(own, peer));
     const [worstPeer] = peers.toSorted((a, b) => shareOf(b) - shareOf(a));
     if (worstPeer === undefined) return [];
     const { member, what, label } = own;
     const bound = peers.length > 1 && worstPeer.errors > 0 ? "at most " : "";
-    const against = `${bound}${shareText(worstPeer)} through ${peers.map((peer) => peer.member).join(", ")}`;
+    const names = peers.map((peer) => peer.member).sort();
+    const against = `${bound}${shareText(worstPeer)} through ${names.join(", ")}`;
     const where = nameForThresholds(interval);
     const overall = where === WHOLE_RUN ? overallText(own, samples.total) : "";
+    const when = `${whenText(interval.name, samples)}${own.isPartial ? " while no fault had disabled it" : ""}`;
     return {
       label: "errors",
-      text: `${shareText(own)} of ${label} requests through ${member} failed${whenText(interval.name, samples)}, against ${against}${overall}`,
+      text: `${shareText(own)} of ${label} requests through ${member} failed${when}, against ${against}${overall}`,
       metric: joinMetricName({ what, place: member, where, measure: "errors" }),
       member,
+      interval: interval.name,
       // Subjects that fail alike differ only by chance. Rounding lets the first of them stand for all in every run.
-      sizeNs: (Math.round(shareOf(own) * 4) / 4 || SHARE_MARGIN) * occurrenceNs,
+      sizeNs: (Math.round(shareOf(own) * 4) / 4 || SHARE_MARGIN) * occurrenceNs(own),
     };
   });
 }
 
+function countsOf({ ok, failed, unknown }: RequestSummary): Counts {
+  return { errors: failed + unknown, count: ok + failed + unknown };
+}
+
 /** Writes come first. */
-function sentThrough(place: PlaceSummary): readonly Sent[] {
-  const sent = (what: string, label: string, { ok, failed, unknown }: RequestSummary): Sent => ({
+function sentThrough(place: PlaceSummary): readonly Omit<Sent, "durationNs">[] {
+  const sent = (what: string, label: string, summary: RequestSummary): Omit<Sent, "durationNs"> => ({
     member: place.name,
     what,
     label,
-    errors: failed + unknown,
-    count: ok + failed + unknown,
+    ...countsOf(summary),
   });
   const isRead = ({ class: name }: PlaceSummary["classes"][number]): number =>
     Number(OPERATIONS[name].request === "get");
@@ -101,11 +161,11 @@ function sentThrough(place: PlaceSummary): readonly Sent[] {
   ];
 }
 
-function shareOf({ errors, count }: Sent): number {
+function shareOf({ errors, count }: Counts): number {
   return errors / count;
 }
 
-function shareText({ errors, count }: Sent): string {
+function shareText({ errors, count }: Counts): string {
   return formatShare(errors, count);
 }
 
@@ -115,62 +175,66 @@ function overallText({ member, what }: Sent, total: IntervalSummary | undefined)
   return overall === undefined ? "" : `; ${shareText(overall)} over the run`;
 }
 
-/** With a long deadline, the requests to a member wait for the heal instead of failing. */
-function outageImpacts(interval: NamedIntervalSummary, samples: Samples): readonly MemberImpact[] {
-  if (interval.faults.length === 0) return [];
-  const members = ableMembers(interval, samples);
-  // An outage counts in full in every interval that it overlaps, so it may belong to any fault that disabled a member.
-  const disabled = new Set(samples.stretches?.flatMap((one) => one.disabled ?? []));
-  return members
-    .filter(({ name }) => !disabled.has(name))
-    .flatMap((place) =>
-      place.classes.flatMap(({ class: what, latency }) => {
-        const outageNs = place.outagesNs[what] ?? 0;
-        const bestNs = Math.min(...members.map(({ outagesNs }) => outagesNs[what] ?? Infinity));
-        // At a low rate, a gap without any slow request is only the pause between two of them.
-        const sizeNs = Math.min(outageNs - bestNs, latency.maxNs ?? 0);
-        if (sizeNs < failoverNs(samples) || outageNs < FACTOR * bestNs) return [];
-        return {
-          label: "stalled",
-          text: `no ${OPERATIONS[what].label} through ${place.name} succeeded for ${formatDuration(outageNs)}${overlapText(interval.name, outageNs, samples)}, while other members served`,
-          metric: joinMetricName({ what, place: place.name, where: nameForThresholds(interval), measure: "outage" }),
-          member: place.name,
-          sizeNs,
-        };
-      }),
-    );
+/** With a long deadline, the requests to a member wait instead of failing. */
+function stallImpact({ member, what, durationNs, unexplainedNs, interval }: Stall, samples: Samples): Impact {
+  const subject = `no ${OPERATIONS[what].label} through ${member} succeeded for ${formatDuration(durationNs)}`;
+  const rest =
+    durationNs - unexplainedNs < PART_MARGIN_NS
+      ? `${overlapText(interval, durationNs, samples)}, while other members served`
+      : `, ${formatDuration(unexplainedNs)} of that${whenText(interval, samples)}, while no fault had disabled it and other members served`;
+  return {
+    label: "stalled",
+    text: subject + rest,
+    metric: joinMetricName({ what, place: member, where: whereOf(interval, samples), measure: "outage" }),
+  };
 }
 
-/** The watchers on the members that no fault had hit. Without a quorum, they cannot learn of the last commit. */
-function watchImpacts(interval: NamedIntervalSummary, samples: Samples): readonly MemberImpact[] {
-  const others = interval.sides?.find(({ name }) => name === "others");
-  const lagNs = others?.watchLag.maxNs ?? 0;
-  if (others === undefined || others.members.some((member) => interval.disabled?.includes(member))) return [];
-  const outageNs = samples.overview?.faultOutages.find(({ fault }) => interval.faults.includes(fault));
-  if (lagNs - (outageNs === undefined ? 0 : outageNs.endNs - outageNs.startNs) < failoverNs(samples)) return [];
-  const where = nameForThresholds(interval);
+function slowImpacts(samples: Samples): readonly Impact[] {
+  if (samples.slowMember === undefined) return [];
+  const { member, what, interval, p50Ns, peers, peersP50Ns } = samples.slowMember;
+  const times = formatCount(Math.floor(p50Ns / peersP50Ns));
+  const medians = `${formatDuration(p50Ns)} against ${formatDuration(peersP50Ns)}`;
   return [
     {
-      label: "lag",
-      text: `watchers on members that no fault hit were up to ${formatDuration(lagNs)} behind${sinceText(interval.name, lagNs, samples)}`,
-      metric: joinMetricName({ what: "watch-lag", place: "others", where, measure: "max" }),
-      member: others.name,
-      sizeNs: lagNs,
+      label: "slow",
+      text: `the median ${OPERATIONS[what].label} through ${member} took ${times} times as long as through ${peers.join(", ")}${whenText(interval, samples)}: ${medians}`,
+      metric: joinMetricName({ what, place: member, where: whereOf(interval, samples), measure: "p50" }),
     },
   ];
 }
 
+function lagImpacts(samples: Samples): readonly Impact[] {
+  const [first, ...also] = (samples.watcherLags ?? []).map((lag): Statement => {
+    const side = lag.isOfOthers && { place: "others" };
+    const metric = joinMetricName({
+      what: "watch-lag",
+      ...side,
+      where: whereOf(lag.interval, samples),
+      measure: "max",
+    });
+    return { text: lagText(lag, samples), metric };
+  });
+  return first === undefined ? [] : [{ label: "lag", ...first, ...(also.length > 0 && { also }) }];
+}
+
+function lagText({ members, durationNs, unexplainedNs, healed, interval }: WatcherLag, samples: Samples): string {
+  const [lag, part] = [formatDuration(durationNs), formatDuration(unexplainedNs)];
+  const subject = `watchers on ${members.join(", ")}`;
+  if (healed !== undefined) return `${subject} were still behind ${part} after ${healed} healed, by up to ${lag}`;
+  const since = interval === undefined ? "" : sinceText(interval, durationNs, samples);
+  const which = members.length === 1 ? "that member" : "those members";
+  const unexplained = durationNs - unexplainedNs < PART_MARGIN_NS ? "" : ` for ${part} of that time`;
+  return `${subject} were up to ${lag} behind${since}, although no fault had hit ${which}${unexplained}`;
+}
+
 /** After a partition, a member first has to notice that its connections to its peers are dead. */
-function catchUpImpact(samples: Samples): MemberImpact | undefined {
-  if (samples.catchUp === undefined) return undefined;
-  const { member, fault, durationNs, silenceNs, stillBehind } = samples.catchUp;
-  if (durationNs - silenceNs < 1.5 * failoverNs(samples)) return undefined;
-  const verb = member === stillBehind && !samples.catchUp.hasEnded ? "was still behind the others" : "caught up only";
+function catchUpImpact(catchUp: CatchUp, samples: Samples): Impact | null {
+  const { member, fault, durationNs, silenceNs, stillBehind, hasEnded } = catchUp;
+  if (durationNs - silenceNs < 1.5 * failoverNs(samples)) return null;
+  const verb = member === stillBehind && !hasEnded ? "was still behind the others" : "caught up only";
   return {
     label: "catch-up",
     text: `${member} ${verb} ${formatDuration(durationNs)} after ${fault} healed`,
     metric: `member.${WHOLE_RUN}.catch-up`,
-    member,
-    sizeNs: durationNs,
   };
 }
