@@ -16,6 +16,8 @@ export interface MissedInterval {
   readonly atNs: number;
 }
 
+/** An error shows only at its request's deadline, so a fault that began this long before it is the place to look. */
+const DEADLINE_USUAL_MAX_NS = 10e9;
 /** The measures of the time after a heal, which only the whole run has. */
 const AFTER_HEAL = ["recovery", "catch-up", "degradation"];
 /** The measures whose value is the length of one wait. */
@@ -51,7 +53,10 @@ export function missedIntervals(
     const interval = new SpanSet(own);
     const [worst] = incidentsOf(what, measure, samples).filter((incident) => interval.overlaps(incident));
     const time = new SpanSet(worst !== undefined && waitNs > 0 ? [...own, worst] : own);
-    return { threshold, time, atNs: interval.partsIn(worst ?? first)[0]?.startNs ?? first.startNs };
+    const shownNs = interval.partsIn(worst ?? first)[0]?.startNs ?? first.startNs;
+    const cause = own.findLast(({ faults, startNs }) => faults.length > 0 && startNs <= shownNs);
+    const isOfCause = cause !== undefined && shownNs - cause.startNs <= DEADLINE_USUAL_MAX_NS;
+    return { threshold, time, atNs: isOfCause ? cause.startNs : shownNs };
   });
 }
 
