@@ -49,7 +49,7 @@ checks: [linearizable]
 const TINY_GATE = {
   "pull-request": "{ name: tiny, budget: 5m, mustFail: null, plans: [{ plan: plan.yaml, comparePrevious: true }] }",
 };
-const UNREACHABLE_THRESHOLD = "thresholds: [put.steady.max < 1us]\n";
+const UNREACHABLE_THRESHOLD = "thresholds: [put.steady.errors < 0%]\n";
 
 const blocks = ["docs/guide/ci.md", "docs/guide/reproduce.md"].flatMap(
   (page) => readPage(page, readFileSync(page, "utf8")).blocks,
@@ -265,7 +265,7 @@ test("the GitHub gate builds the base, and fails with the exit code, an annotati
   const { failures, log, outputs, summary } = runWorkflow(workflow, folder);
   assert.deepEqual(builtCommits(folder), ["merged", "newer"]);
   assert.deepEqual([failures, outputs], [[1], "exit-code=1\n"], log);
-  assert.match(log, /^::error title=faultline plan\.yaml on etcd=\.\/bin\/etcd::.*put\.steady\.max < 1us: missed/m);
+  assert.match(log, /^::error title=faultline plan\.yaml on etcd=\.\/bin\/etcd::.*put\.steady\.errors < 0%25: missed/m);
   assert.match(summary, /^### ❌ FAIL: plan.*: missed in 3 of 3 runs/);
   assert.match(readFileSync(join(folder, "reports/junit.xml"), "utf8"), /<failure /);
 });

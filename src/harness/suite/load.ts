@@ -1,12 +1,12 @@
 /** Finds and reads a suite file, loads its plans, and applies the command line's overrides. */
 
-import { dirname, join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { pathArgument } from "../../base/shell-word.ts";
 import { displayName, STANDARD_INPUT } from "../../env/node/text-files.ts";
 import type { Target } from "../model/plan.ts";
 import { mustKeepPromises, whyPromisesLess } from "../plan/concessions.ts";
 import { PlanError } from "../plan/error.ts";
-import { noSuchSuite, renamedPlan, shippedFile } from "../plan/shipped.ts";
+import { asShipped, noSuchSuite, renamedPlan, shippedFile } from "../plan/shipped.ts";
 import { readTarget } from "../plan/target.ts";
 import { isFile } from "../plugins/files.ts";
 import { orRefusal } from "../run/fit/load.ts";
@@ -56,7 +56,7 @@ export async function loadSuite(argument: string, options: LoadSuiteOptions, con
   const parsed = await parseSuite(text, displayName(file), find, overrides, kinds, {
     folder,
     trust: options.trust === true,
-    isShipped: file === shippedFile(argument),
+    isShipped: file !== STANDARD_INPUT && asShipped(resolve(file)) !== null,
   });
   const concessions = options.isAgainstUnknown === true ? [] : allowedConcessions(parsed, options);
   let suite: ListedSuite = {

@@ -29,7 +29,7 @@ test("a missed --thresholds entry shows in every output, and gives exit code 1",
   const [suite, thresholds] = [join(workspace.folder, "own.yaml"), join(workspace.folder, "thresholds.yaml")];
   writeFileSync(join(workspace.folder, "tiny.yaml"), PLAN);
   writeFileSync(suite, SUITE);
-  writeFileSync(thresholds, "- put.steady.max < 1us\n");
+  writeFileSync(thresholds, "- put.steady.errors < 0%\n");
   const [junit, markdown] = [join(workspace.folder, "suite.xml"), join(workspace.folder, "suite.md")];
   const outputs = ["--junit", junit, "--markdown", markdown, "--github", "--json", "--thresholds", thresholds];
   outputs.push("--label", "rc1");
@@ -42,30 +42,30 @@ test("a missed --thresholds entry shows in every output, and gives exit code 1",
   assert.match(runs[0]?.version ?? "", /^etcd-ts[^,]*$/);
   assert.deepEqual(
     runs.map(({ plan, target, outcome, times, headline }) => [plan, target, outcome, times, headline]),
-    [["tiny.yaml", "ts", "failed", 3, "put.steady.max < 1us: missed in 3 of 3 runs"]],
+    [["tiny.yaml", "ts", "failed", 3, "put.steady.errors < 0%: missed in 3 of 3 runs"]],
   );
   assert.deepEqual(
     runs[0]?.figures.map(({ name, value }) => [name, value > 1_000]),
     [["put.steady.p50", true]],
   );
   const command = runs[0]?.command ?? "";
-  assert.match(command, /--threshold 'put\.steady\.max < 1us' --label rc1 --seed \d+$/);
+  assert.match(command, /--threshold 'put\.steady\.errors < 0%' --label rc1 --seed \d+$/);
 
   assert.match(
     stderr,
-    /^::error title=faultline tiny\.yaml on ts::tiny\.yaml on ts: put\.steady\.max < 1us: missed in 3 of 3 runs/m,
+    /^::error title=faultline tiny\.yaml on ts::tiny\.yaml on ts: put\.steady\.errors < 0%25: missed in 3 of 3 runs/m,
   );
   const xml = readFileSync(junit, "utf8");
   assert.match(xml, /<testsuite name="faultline own" tests="1" failures="1" errors="0" skipped="0" /);
   // A stall of the host adds a caveat, which the JSON has as a qualifier.
-  const missed = "tiny.yaml on ts: put.steady.max < 1us: missed in 3 of 3 runs";
+  const missed = "tiny.yaml on ts: put.steady.errors < 0%: missed in 3 of 3 runs";
   const message = /name="tiny\.yaml on ts" time="[1-9][\d.]+"><failure message="([^"]*)">/.exec(xml)?.[1];
   assert.equal(
     message?.replaceAll("&lt;", "<").replaceAll("&#39;", "'"),
     qualifiedText(missed, outcome?.reasons[0]?.qualifiers),
   );
   const text = readFileSync(markdown, "utf8");
-  assert.match(text, /^### ❌ FAIL: tiny\.yaml on ts: put\.steady\.max .*; 0 of 1 passed, 1 failed/);
+  assert.match(text, /^### ❌ FAIL: tiny\.yaml on ts: put\.steady\.errors .*; 0 of 1 passed, 1 failed/);
   const row = /\| put\.steady\.p50 of tiny\.yaml on ts \| (\S*?)[\d.,]+ [µm]s \| none yet \|/.exec(text);
   assert.ok(row !== null, text);
   assert.equal(row[1]?.endsWith("~"), runs[0]?.figures[0]?.caveat !== undefined);

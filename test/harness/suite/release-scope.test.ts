@@ -66,6 +66,7 @@ const CHECK_REASONS: Reasons = {
     "app-verify",
   ],
   "it checks the recipes of the client library, whose calls the checks `lock` and `lease` cover": ["recipes"],
+  "it checks that another tool has restarted a member, not the store": ["restarted"],
 };
 
 const ROWS_FOLDER = "src/harness/conformance/rows";

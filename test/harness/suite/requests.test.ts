@@ -4,11 +4,13 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
+import { shippedFile } from "../../../src/harness/plan/shipped.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import { loadSuite } from "../../../src/harness/suite/load.ts";
 import { mergeShards } from "../../../src/harness/suite/result/merge.ts";
 import { suiteWarnings } from "../../../src/harness/suite/start/warnings.ts";
+import { slowTest } from "../../support/effort.ts";
 import { fakeSuiteRunner } from "./fake-runner.ts";
 
 const MINUTE_MS = 60_000;
@@ -171,4 +173,11 @@ test("the start names the thresholds that a comparison or a hunt leaves out", as
     `against: ts, compare: [{ plan: ${plan}, budget: 8m }], hunts: [{ plan: ${plan}, budget: 1m }]`,
   );
   assert.equal(suiteWarnings(suite).filter((text) => text.includes("leaves out the thresholds put.run.max")).length, 2);
+});
+
+slowTest("a shipped suite may go without what a store lacks, also if it is named by its path", async () => {
+  const suite = await loadSuite(shippedFile("pull-request"), { registry: BUILT_IN, target: ["kine"] });
+  const warnings = suiteWarnings(suite).join("\n");
+  assert.match(warnings, /^operations: skipped on kine/m);
+  assert.doesNotMatch(warnings, /cannot pass/);
 });

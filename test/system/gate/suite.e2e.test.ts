@@ -111,11 +111,11 @@ describe("on a quiet host", { concurrency: 4 }, () => {
   });
 
   nightlyTest("a threshold that only a search has is evaluated", async () => {
-    const { suite } = writeSuite("ts", `${SEARCH}thresholds: [put.steady.max < 1us]\n`);
+    const { suite } = writeSuite("ts", `${SEARCH}thresholds: [put.steady.errors < 0%]\n`);
     assertEnded(
       await faultline(...suite, "--budget", "30s"),
       1,
-      /^FAIL .*put\.steady\.max < 1us: missed in \d of \d runs/,
+      /^FAIL .*put\.steady\.errors < 0%: missed in \d of \d runs/,
     );
   });
 
@@ -142,8 +142,8 @@ describe("on a quiet host", { concurrency: 4 }, () => {
 
   nightlyTest("a known failure does not excuse a missed threshold", async () => {
     const known = "known: [{ target: mutant:watch-loss, plan: plan.yaml, check: watch, rule: Reliable }]\n";
-    const { suite } = writeSuite("mutant:watch-loss", `${ONCE}${known}thresholds: [put.steady.max < 1us]\n`);
-    assertEnded(await faultline(...suite), 1, /^FAIL .*put\.steady\.max < 1us: missed in 3 of 3 runs/);
+    const { suite } = writeSuite("mutant:watch-loss", `${ONCE}${known}thresholds: [put.steady.errors < 0%]\n`);
+    assertEnded(await faultline(...suite), 1, /^FAIL .*put\.steady\.errors < 0%: missed in 3 of 3 runs/);
   });
 
   test("a metric that is five times worse fails each suite run from the third on", async () => {

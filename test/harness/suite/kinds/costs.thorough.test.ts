@@ -18,6 +18,7 @@ import { briefCostAttempt } from "../../../../src/harness/suite/kinds/cost-attem
 import { loadSuite } from "../../../../src/harness/suite/load.ts";
 import { suiteRunResult } from "../../../../src/harness/suite/result/outputs.ts";
 import { expectedMs } from "../../../../src/harness/suite/schedule.ts";
+import { withBudget } from "../../../../src/harness/suite/start/budget.ts";
 import { fakeSuiteRunner, type ScriptedResult } from "../fake-runner.ts";
 
 interface Night {
@@ -270,7 +271,7 @@ for (const [name, shortMinutes] of [
     const runWithin = async (budgetMs: number) => {
       const fake = fakeSuiteRunner(t);
       fake.spendsBudget = true;
-      const { runs, outcome } = await fake.run({ ...suite, budgetMs }, (run) => {
+      const { runs, outcome } = await fake.run(withBudget(suite, budgetMs), (run) => {
         const entry = suite.entries.find((one) => run.startsWith(`${one.name} on `));
         // The estimates allow a run 15 s beside its load, of which a usual runner needs 6 s.
         return { tookMs: expectedMs(entry, []) - 9000, exitCode: entry.part === "mustFail" ? 2 : 0 };
