@@ -36,7 +36,7 @@ const OF_APP = { subjects: ["application"], better: "lower", isTimed: true, only
 const OF_CALLS = {
   ...OF_APP,
   ...needing("command"),
-  whyIncomplete: unseenText,
+  whyIncomplete: (scope: Scope) => unseenText(scope) ?? silenceText(scope),
   whyUnknown: hiddenText,
   revision: 2,
 } as const;
@@ -51,6 +51,8 @@ export const APP_MEASURES: Readonly<Record<AppMeasureName, Measure>> = {
     unit: "per-second",
     better: "higher",
     aggregation: "rate",
+    // The rate is what shows a silence.
+    whyIncomplete: unseenText,
     read: ({ app }) => app && { value: app.perSecond, samples: total(app, "ok") },
   },
   "call-errors": {
@@ -94,6 +96,7 @@ export const APP_MEASURES: Readonly<Record<AppMeasureName, Measure>> = {
     whyLowerBound: (scope) =>
       unendedText(scope, "outage", "had not recovered") ??
       unseenText(scope) ??
+      silenceText(scope) ??
       // The value is then the rest of an earlier wait, or that of cancelled calls. No success has ended it.
       (scope.app && callsIn(scope.app) === 0 ? NO_CALL : null),
     whyNoValue: () => NO_CALL,
@@ -171,6 +174,13 @@ function unseenText({ app }: Scope): string | null {
   if (worst?.unseen === undefined) return null;
   const { instance, unseen } = worst;
   return `the calls of ${instance} could not be seen for ${formatRoughDuration(unseen.ns)}, since it ${unseen.reason}`;
+}
+
+function silenceText({ app }: Scope): string | null {
+  const silences = app?.instances.flatMap(({ instance, silence }) => (silence ? { instance, ...silence } : [])) ?? [];
+  const [worst] = silences.sort((a, b) => b.ns - a.ns);
+  if (worst === undefined) return null;
+  return `calls may have failed inside ${worst.instance}, which sent about ${formatCount(worst.missingCalls)} fewer in ${formatRoughDuration(worst.ns)} while a connection was refused or hung`;
 }
 
 /** An instance without a connection really has no success, but one that hides its calls may have any number. */

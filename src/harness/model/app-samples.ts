@@ -8,8 +8,19 @@
 export const CALL_ERRORS = ["unserved", "timeout", "disconnected", "unauthenticated"] as const;
 export type CallError = (typeof CALL_ERRORS)[number];
 
-/** What an instance can suffer: failing or slow calls, an outage, no connection, a lagging view, and a loss. */
-export const SYMPTOMS = ["errors", "slow", "outage", "unconnected", "lag", "lost-hold", "lost-lease"] as const;
+/**
+ * What an instance can suffer: failing or slow calls, an outage, no connection, a silence, a lagging view, and a loss.
+ */
+export const SYMPTOMS = [
+  "errors",
+  "slow",
+  "outage",
+  "unconnected",
+  "silence",
+  "lag",
+  "lost-hold",
+  "lost-lease",
+] as const;
 export type Symptom = (typeof SYMPTOMS)[number];
 
 interface Period {
@@ -38,6 +49,11 @@ export interface InstanceSummary {
   readonly isDisabled?: true;
   /** The time in which the gateway could not see its calls, and why it first could not. Absent if there was none. */
   readonly unseen?: { readonly ns: number; readonly reason: string };
+  /**
+   * The other time in which its steady calls thinned out or stopped while a connection was refused or hung, and how
+   * many fewer it sent than before. Absent if there was none, and in the runs of releases up to 0.9.0.
+   */
+  readonly silence?: { readonly ns: number; readonly missingCalls: number };
   /** Set if calls that the gateway could not read or see may have reached the store. `unseen` has the reason. */
   readonly hidesCalls?: true;
   /** Absent without `view`. Unless it `isComplete`, some lags were not measured. */

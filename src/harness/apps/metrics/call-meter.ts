@@ -1,8 +1,17 @@
 /** Follows the connections and calls of one instance: how each call ended, and when no call could have been seen. */
 import type { Span } from "../../metrics/intervals.ts";
 import type { CallError } from "../../model/app-samples.ts";
-import type { CallEnding, CallObserver, ConnectionObserver, ConnectionState, Wait } from "../model/calls.ts";
+import type {
+  CallEnding,
+  CallObserver,
+  CallRole,
+  ConnectionObserver,
+  ConnectionState,
+  EndCall,
+  Wait,
+} from "../model/calls.ts";
 import { RefusedLogins } from "./refused-logins.ts";
+import { type OpenRequest, type Silence, SilenceFinder } from "./silences.ts";
 import { NOTABLE_WAIT_NS, OutageFinder } from "./waits.ts";
 
 /** A client that reconnects at once needs less than this. */
@@ -15,6 +24,8 @@ const DEADLINE_SLACK_MS = 100;
  * less the time by which a client's timer of that length may have begun before the gateway read the call.
  */
 const PATIENCE_NS = 480e6;
+/** A member that has not responded to a call which is cancelled after this time may hang. */
+const SUSPICION_NS = 100e6;
 /** Beyond this number, the last period is prolonged. */
 const UNCONNECTED_MAX = 10_000;
 
@@ -31,16 +42,17 @@ export interface CallSink {
   addOutage(instance: string, outage: Wait): void;
 }
 
-interface OpenCall {
-  readonly startNs: number;
+interface OpenCall extends OpenRequest {
   readonly timeoutMs: number | null;
   readonly isLogin: boolean;
 }
 
 interface Connection {
+  readonly member: string;
   /** Null until the instance has sent something. */
   state: ConnectionState | null;
   readonly calls: Set<OpenCall>;
+  readonly queued: Set<OpenRequest>;
 }
 
 export class CallMeter implements CallObserver {
@@ -54,12 +66,15 @@ export class CallMeter implements CallObserver {
   readonly #sink: CallSink;
   readonly #outages: OutageFinder;
   readonly #refused: RefusedLogins;
+  readonly #silences = new SilenceFinder();
   readonly #connections = new Set<Connection>();
   /** The calls whose connection the instance has closed, oldest first. They are errors unless it was exiting. */
   readonly #givenUp: EndedCall[] = [];
   /** Whether the last connection to end was one that the instance still wanted. */
   #hasLostConnection = false;
   #unconnectedSinceNs: number | null = null;
+  /** Whether it has dialed since it became unconnected. */
+  #hasDialed = false;
   #hasFinished = false;
 
   constructor(instance: string, nowNs: () => number, sink: CallSink) {
@@ -70,34 +85,42 @@ export class CallMeter implements CallObserver {
     this.#refused = new RefusedLogins((span) => sink.addCall({ instance, ...span, outcome: "unauthenticated" }));
   }
 
-  connect(): ConnectionObserver {
-    const connection: Connection = { state: null, calls: new Set() };
+  /** The times in which its steady calls thinned out while a member was disrupted. Complete after `finish`. */
+  get silences(): readonly Silence[] {
+    return this.#silences.found;
+  }
+
+  connect(member: string): ConnectionObserver {
+    const connection: Connection = { member, state: null, calls: new Set(), queued: new Set() };
+    this.#excuseLazyDial();
+    this.#hasDialed = true;
     if (!this.#hasFinished) this.#connections.add(connection);
     this.hasConnected = true;
     return {
       reached: (state) => {
         if (connection.state === state) return;
         connection.state = state;
+        if (state !== "http") this.#noteService(connection, state === "grpc");
         this.#noteConnectivity();
       },
-      beginCall: (timeoutMs, isLogin = false) => {
+      beginCall: (timeoutMs, role = "call") => {
         if (!this.#connections.has(connection)) return () => undefined;
-        const call = { startNs: this.#nowNs(), timeoutMs, isLogin };
-        connection.calls.add(call);
-        this.#outages.began(call.startNs);
-        if (isLogin) this.#refused.loginBegan();
-        return (ending) => {
-          if (connection.calls.delete(call)) this.#end(call, ending);
-        };
+        if (role === "probe") return this.#beginProbe(connection);
+        return role === "queued" ? this.#beginQueued(connection) : this.#beginCall(connection, timeoutMs, role);
       },
       hidesCalls: (what) => {
         this.whyHidden ??= `used ${what}`;
         // Their responses may never be read.
-        for (const call of connection.calls) this.#end(call, "unprocessed");
+        for (const call of connection.calls) this.#end(connection, call, "unprocessed");
         connection.calls.clear();
       },
       ended: (by) => this.#disconnect(connection, by),
     };
+  }
+
+  /** A fault has frozen the instance, or has let it run again. */
+  frozen(isFrozen: boolean): void {
+    if (!this.#hasFinished) this.#silences.frozen(isFrozen, this.#nowNs());
   }
 
   /** The calls that end with the instance's process are neither errors nor successes. */
@@ -114,10 +137,48 @@ export class CallMeter implements CallObserver {
     this.#hasFinished = true;
   }
 
+  #beginCall(connection: Connection, timeoutMs: number | null, role: CallRole): EndCall {
+    const call = { startNs: this.#nowNs(), timeoutMs, isLogin: role === "login", isQueued: false };
+    connection.calls.add(call);
+    this.#outages.began(call.startNs);
+    this.#silences.began(call);
+    if (call.isLogin) this.#refused.loginBegan();
+    return (ending) => {
+      if (connection.calls.delete(call)) this.#end(connection, call, ending);
+    };
+  }
+
+  #beginProbe(connection: Connection): EndCall {
+    this.#noteService(connection, false);
+    return (ending) => this.#noteService(connection, ending === "answered" || ending === "unauthenticated");
+  }
+
+  #beginQueued({ queued }: Connection): EndCall {
+    const request = { startNs: this.#nowNs(), isQueued: true };
+    queued.add(request);
+    this.#silences.began(request);
+    return () => {
+      if (queued.delete(request)) this.#silences.ended(request, this.#nowNs(), "ok");
+    };
+  }
+
+  #noteService(connection: Connection, isServed: boolean): void {
+    if (!this.#connections.has(connection)) return;
+    this.#silences[isServed ? "served" : "disrupted"](connection.member, this.#nowNs());
+  }
+
+  /** Some clients replace a lost connection only for their next call. Until that is due, they miss nothing. */
+  #excuseLazyDial(): void {
+    if (this.#unconnectedSinceNs === null || this.#hasDialed) return;
+    if (this.#silences.isBetweenCalls(this.#nowNs())) this.#unconnectedSinceNs = this.#nowNs();
+  }
+
   #stop(cause: "exit" | "end-of-run"): void {
     const endNs = this.#nowNs();
     this.#outages.stop(endNs, cause);
     this.#refused.stop(endNs, cause);
+    this.#excuseLazyDial();
+    this.#silences.stop(endNs);
     for (const { calls } of this.#connections) {
       for (const { startNs } of calls) this.#countUnfinished({ startNs, endNs });
       calls.clear();
@@ -133,10 +194,14 @@ export class CallMeter implements CallObserver {
   }
 
   /** With `mayBeExiting`, an error is counted only once the instance has lived on. */
-  #end(call: OpenCall, ending: CallEnding, mayBeExiting = false): void {
+  #end({ member }: Connection, call: OpenCall, ending: CallEnding, mayBeExiting = false): void {
     const span = { startNs: call.startNs, endNs: this.#nowNs() };
     const outcome = outcomeOf(call, ending, span.endNs);
     const result = outcome === "ok" || outcome === "cancelled" ? outcome : "failed";
+    this.#silences.ended(call, span.endNs, result === "cancelled" ? "withdrawn" : result);
+    if (result === "ok") this.#silences.served(member, span.endNs);
+    else if (result === "failed" || span.endNs - span.startNs >= SUSPICION_NS)
+      this.#silences.disrupted(member, span.endNs);
     // A new login ends no outage, because the store has yet to accept its token.
     const isRelogin = call.isLogin && result === "ok" && this.#refused.awaitsRetry;
     this.#outages.ended(span.endNs, isRelogin ? "cancelled" : result);
@@ -159,9 +224,12 @@ export class CallMeter implements CallObserver {
     const isAbandoned = [...connection.calls].some((call) => hasTimedOut(call, endNs));
     for (const call of connection.calls) {
       const isCancelled = by === "instance" && (!isAbandoned || hasTimedOut(call, endNs));
-      this.#end(call, isCancelled ? "cancelled" : "disconnected", by === "instance");
+      this.#end(connection, call, isCancelled ? "cancelled" : "disconnected", by === "instance");
     }
     connection.calls.clear();
+    for (const request of connection.queued) this.#silences.ended(request, endNs, "ok");
+    connection.queued.clear();
+    if (by === "other" && connection.state !== "http") this.#silences.disrupted(connection.member, endNs);
     // An HTTP/1.1 client dials when it has a call, so it misses no connection that has carried a request. An instance
     // that closes a connection is done with it, unless it gives up on a handshake.
     this.#hasLostConnection =
@@ -179,6 +247,7 @@ export class CallMeter implements CallObserver {
     const isConnected = states.has("grpc") || states.has("http");
     const endNs = this.#nowNs();
     if (!isConnected && (this.#hasLostConnection || states.has("handshake"))) {
+      if (this.#unconnectedSinceNs === null) this.#hasDialed = states.has("handshake");
       this.#unconnectedSinceNs ??= endNs;
       return;
     }

@@ -11,9 +11,11 @@ import type { AppRecord } from "../model/checks.ts";
 import type { CallMeter } from "./call-meter.ts";
 import { type CallTallies, type Failures, type IntervalTally, longer, longest } from "./call-tallies.ts";
 import { faultEffects } from "./holds.ts";
+import { unexplainedSilences } from "./idle.ts";
 import { AppIntervals, type RunSoFar } from "./intervals.ts";
 import { lostLeasesNs, showsLeases } from "./leases.ts";
 import { lostHoldsOf } from "./locks.ts";
+import type { Silence } from "./silences.ts";
 import { type Circumstances, disabledTimes, type InstanceHistory, symptomsOf } from "./symptoms.ts";
 import { agesIn, NOTABLE_WAIT_NS } from "./waits.ts";
 
@@ -21,6 +23,7 @@ import { agesIn, NOTABLE_WAIT_NS } from "./waits.ts";
 const PERIODS_SHOWN_MAX = 100;
 /** Failures that are closer together are shown as one period. */
 const FAILURES_GAP_NS = 1e9;
+const SILENT = "sent fewer calls while a connection was refused or hung";
 
 export interface MeasuredViews {
   /** The times in which keys under the prefix changed. */
@@ -38,6 +41,7 @@ export interface MeasuredApp {
 
 interface Instance extends InstanceHistory {
   readonly unseen: readonly (Span & { readonly reason: string })[];
+  readonly silences: readonly Silence[];
   readonly hidesCalls: boolean;
 }
 
@@ -55,6 +59,8 @@ export function summarizeApp(
   const holdsLeases = app.leads === undefined && showsLeases(records);
   const instances = meters.map((meter): Instance => {
     const unseen = unseenPeriods(meter, run);
+    const own = records.filter((record) => !("instance" in record) || record.instance === meter.instance);
+    const silences = unexplainedSilences(meter.silences, own, circumstances.stalls, unseen);
     return {
       instance: meter.instance,
       failures: tallies.failuresOf(meter.instance, "began"),
@@ -62,10 +68,11 @@ export function summarizeApp(
       slowCalls: tallies.slowCallsOf(meter.instance),
       unconnected: meter.unconnected,
       unseen,
+      silences,
       hidesCalls: meter.whyHidden !== null,
       lags: views?.instances.get(meter.instance)?.lags ?? [],
       lostHoldsNs: (lostHolds ?? []).flatMap(({ instance, atNs }) => (instance === meter.instance ? atNs : [])),
-      lostLeasesNs: holdsLeases ? lostLeasesNs(meter.instance, records, unseen) : [],
+      lostLeasesNs: holdsLeases ? lostLeasesNs(meter.instance, records, [...unseen, ...silences]) : [],
     };
   });
   const countsLosses = lostHolds !== null || holdsLeases;
@@ -80,6 +87,7 @@ export function summarizeApp(
       ...tallies.in(name).of(instance),
       ...(disabled.some((span) => time.overlaps(span)) && { isDisabled: true }),
       ...unseenIn(unseen, time),
+      ...silenceIn(history.silences, time),
       ...(history.hidesCalls && { hidesCalls: true }),
       ...(views && { lag: { ...(lags.get(name) ?? { ns: 0 }), isComplete } }),
       ...(countsLosses && { lostHolds: lossesNs.filter((atNs) => time.touches(atNs, atNs)).length }),
@@ -98,11 +106,14 @@ export function summarizeApp(
       instances: summarizers.map((summarize) => summarize(name, time)),
     })),
     buckets,
-    periods: instances.map(({ instance, outages, unseen, lags }) => ({
+    periods: instances.map(({ instance, outages, unseen, silences, lags }) => ({
       instance,
       failures: longest(joined(tallies.failuresOf(instance, "ended")), PERIODS_SHOWN_MAX),
       outages: longest(outages, PERIODS_SHOWN_MAX).map(({ startNs, endNs }) => ({ startNs, endNs })),
-      unseen: longest(unseen, PERIODS_SHOWN_MAX),
+      unseen: longest(
+        [...unseen, ...silences.map(({ startNs, endNs }) => ({ startNs, endNs, reason: SILENT }))],
+        PERIODS_SHOWN_MAX,
+      ),
       lags: longest(new SpanSet(lags.filter((lag) => lengthOf([lag]) >= NOTABLE_WAIT_NS)).spans, PERIODS_SHOWN_MAX),
       ...(views && { lagsNs: agesIn(buckets, lags) }),
     })),
@@ -138,6 +149,12 @@ function unseenIn(periods: Instance["unseen"], time: SpanSet): Pick<InstanceSumm
   const [first] = inside;
   if (first === undefined) return {};
   return { unseen: { ns: sum(inside.map((period) => time.sharedNs(period))), reason: first.reason } };
+}
+
+function silenceIn(silences: readonly Silence[], time: SpanSet): Pick<InstanceSummary, "silence"> {
+  const ns = sum(silences.map((one) => time.sharedNs(one)));
+  const calls = sum(silences.map((one) => (one.missingCalls * time.sharedNs(one)) / lengthOf([one])));
+  return ns === 0 ? {} : { silence: { ns, missingCalls: Math.ceil(calls) } };
 }
 
 function longestByInterval(waits: readonly Wait[], intervals: AppIntervals): ReadonlyMap<string, LongestWait> {

@@ -37,6 +37,7 @@ export interface InstanceHistory {
   readonly outages: readonly Span[];
   readonly slowCalls: readonly Span[];
   readonly unconnected: readonly Span[];
+  readonly silences: readonly Span[];
   readonly lags: readonly Span[];
   readonly lostHoldsNs: readonly number[];
   readonly lostLeasesNs: readonly number[];
@@ -69,6 +70,9 @@ export function symptomsOf(
   };
   addWaits("outage", history.outages);
   addWaits("unconnected", history.unconnected);
+  // No metric counts the calls that fail in a silence, so not even a failover excuses it.
+  for (const part of history.silences.flatMap((silence) => implied.gapsIn(silence)))
+    for (const interval of overlapping(intervals, part)) add("silence", interval);
   addWaits("lag", history.lags);
   // Without a deadline, the calls to a frozen member neither fail nor, beside those that succeed, make an outage.
   for (const call of history.slowCalls.filter((one) => failovers.freeNs(one) >= WAIT_MIN_NS))

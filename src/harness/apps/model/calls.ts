@@ -7,6 +7,12 @@ import type { CallError } from "../../model/app-samples.ts";
  */
 export type CallEnding = "answered" | "cancelled" | "unprocessed" | CallError;
 
+/**
+ * Only a `call` and a `login` are counted. A `probe` tells whether its member responds, and a `queued` request for a
+ * lock or leadership tells why the instance sends nothing else.
+ */
+export type CallRole = "call" | "login" | "probe" | "queued";
+
 /** Ends a call. It has no effect on one that has ended, as all do with their connection. */
 export type EndCall = (ending: CallEnding) => void;
 
@@ -20,7 +26,7 @@ export interface ConnectionObserver {
   /** May be called repeatedly with the same state. */
   reached(state: ConnectionState): void;
   /** `timeoutMs` is the deadline that the call declares, if any. */
-  beginCall(timeoutMs: number | null, isLogin?: boolean): EndCall;
+  beginCall(timeoutMs: number | null, role?: CallRole): EndCall;
   /** The instance makes calls that cannot be read. `what` names them, as in "the v2 API". */
   hidesCalls(what: string): void;
   /** Only the first call counts. */
@@ -36,7 +42,7 @@ export interface Wait {
 }
 
 export interface CallObserver {
-  connect(): ConnectionObserver;
+  connect(member: string): ConnectionObserver;
 }
 
 export const UNOBSERVED_CONNECTION: ConnectionObserver = {

@@ -16,11 +16,12 @@ export function measureCalls(
   const tallies = new CallTallies(intervalsSoFar);
   const meters = instanceNames(app).map((instance) => new CallMeter(instance, nowNs, tallies));
   apps.onEvent(({ kind, instance }) => {
-    if (kind !== "started" && kind !== "exited") return;
+    if (kind === "output") return;
     const meter = meters.find((one) => one.instance === instance);
     if (kind === "exited") meter?.exited();
+    else if (kind === "paused" || kind === "resumed") meter?.frozen(kind === "paused");
     // The traffic before the first start is that of `prepare`.
-    else if (meter !== undefined) apps.clusterOf(app.name).trafficOf(instance).calls = meter;
+    else if (kind === "started" && meter !== undefined) apps.clusterOf(app.name).trafficOf(instance).calls = meter;
   });
   return { app, tallies, meters };
 }

@@ -93,7 +93,7 @@ export class Gateway implements InstanceTraffic {
 
   /** Serves one of the instance's connections to `member` through the proxy at `port`. */
   serve(raw: Socket, member: string, port: number): void {
-    const observer = this.calls.connect();
+    const observer = this.calls.connect(member);
     const tap = new Tap((event) => this.#read(event, raw), observer);
     this.opened++;
     this.#sockets.set(raw, { to: member, observer });

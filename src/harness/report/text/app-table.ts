@@ -46,7 +46,7 @@ export function appTables(samples: Samples): readonly AppTable[] {
     );
     if (measures.length === 0) return [];
     const remarks = scopes.flatMap((scope) => {
-      const reason = hasCalls && scope.where !== WHOLE_RUN ? APP_MEASURES["call-rate"].whyIncomplete?.(scope) : null;
+      const reason = hasCalls && scope.where !== WHOLE_RUN ? APP_MEASURES["call-errors"].whyIncomplete?.(scope) : null;
       return reason ? `In ${scope.where}, ${reason}.` : [];
     });
     return {

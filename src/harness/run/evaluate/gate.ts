@@ -20,7 +20,7 @@ import { measuredText, qualifiersOf } from "../../report/text/threshold.ts";
 
 const STALLED = "the host stalled";
 const UNSEEN_CALLS_ADVICE =
-  "Name an interval in which every instance was connected, or use a fault that leaves connections open, such as `as: drop`.";
+  "Name an interval in which every instance was connected to its members. To fail a run in which calls go missing, set a lower limit on `call-rate`.";
 const HIDDEN_CALLS_ADVICE =
   "Make every instance use gRPC, or JSON over HTTP/1.1, at the endpoints that it is given. Otherwise, remove this threshold.";
 const SPARSE_ADVICE = "Send such requests more often, with a higher `--rate` or more of the `mix`, or raise the limit.";

@@ -267,6 +267,7 @@ const instanceSummary = z.object({
   slowestNs: number.optional(),
   isDisabled: z.literal(true).optional(),
   unseen: z.object({ ns: number, reason: text }).optional(),
+  silence: z.object({ ns: number, missingCalls: number }).optional(),
   hidesCalls: z.literal(true).optional(),
   lag: longestWait.extend({ isComplete: z.boolean() }).optional(),
   lostHolds: number.optional(),

@@ -218,7 +218,7 @@ test("a refused login is an error, unless the next attempt succeeds", () => {
     run((script) => {
       let i = 0;
       script.every(0.1, 0.05, 62, (at) => script.call(at, 0.01, endingAt(at, i++)));
-      for (const at of loginsAt) script.call(at, 0.6, "answered", { isLogin: true });
+      for (const at of loginsAt) script.call(at, 0.6, "answered", { role: "login" });
     });
   const refusedUntil = (end: number) => (at: number) => (at > 10 && at < end ? "unauthenticated" : "answered");
   const lockedOut = calling(refusedUntil(62));
@@ -295,6 +295,74 @@ test("an instance that has closed its connections, or dials for each call, is id
       .at(11.1, (_, connection) => connection.ended("other")),
   );
   match(threshold("run.call-outage < 1s"), /^met/);
+});
+
+/** w-n1 dials n2 once a second during the fault, and is refused. It gets through when the fault has healed. */
+function refusedByN2(script: CallScript): CallScript {
+  return script
+    .every(1, 10, 30, (at) => script.at(at, (meter) => meter.connect("n2").ended("other")))
+    .at(30, (meter) => meter.connect("n2").reached("grpc"));
+}
+
+/** Ten calls a second, of which those during the fault reach the gateway only if `arrives`. */
+function thinning(script: CallScript, arrives: (i: number) => boolean): CallScript {
+  let i = 0;
+  return script.every(0.1, 0.05, 62, (at) => (at < 10 || at > 30 || arrives(i++)) && script.call(at, 0.004));
+}
+
+test("steady calls that thin out while a connection is refused are stated, and meet no limit but on their rate", () => {
+  const { threshold, lines } = run((script) => thinning(refusedByN2(script), (i) => i % 3 > 0));
+  for (const text of [
+    "call-errors < 1%",
+    "call-timeouts < 1%",
+    "call-outage < 60s",
+    "call-p50 < 1s",
+    "call-max < 1s",
+  ]) {
+    for (const where of ["cut", "run"])
+      match(threshold(`${where}.${text}`), /^inconclusive: .*may have failed inside w-n1, which sent about 6\d fewer/);
+    for (const where of ["steady", "after-cut"]) match(threshold(`${where}.${text}`), /^met/);
+  }
+  match(threshold("cut.call-rate > 5/s"), /^met/);
+  match(threshold("cut.call-rate > 9/s"), /^missed/);
+  match(lines().join(), /^calls: w-n1 sent about 6\d calls fewer than usual in 19.\d s during cut, while a connection/);
+  const moved = run((script) => thinning(refusedByN2(script), () => true));
+  deepEqual([moved.threshold("run.call-errors < 1%").slice(0, 3), moved.lines()], ["met", []]);
+});
+
+test("an instance that has given up its hold, or waits for a lock, is rightly idle", () => {
+  const silentSeconds = (...records: object[]): number => {
+    const own = records.map((record) => ({ app: "w", instance: "w-n1", ...record }));
+    const { samples } = run((script) => thinning(refusedByN2(script), () => false), {
+      records: [...own, { app: "w", kind: "ended", atNs: ns(62) }],
+    });
+    const [{ silence }] = samples.applications[0].intervals.find(({ name }) => name === "run").instances;
+    return Math.round((silence?.ns ?? 0) / 1e9);
+  };
+  const hold = (until: number) => [
+    { kind: "acquired", atNs: 0 },
+    { kind: "released", atNs: ns(until) },
+  ];
+  const watch = { kind: "watch-opened", atNs: ns(10.1), watch: 1, key: "lock/1", rangeEnd: "" };
+  deepEqual(
+    [[], hold(10.2), hold(15), hold(1), [{ kind: "asked", atNs: ns(10), key: "lock/2" }, watch], [watch]].map(
+      (records) => silentSeconds(...records),
+    ),
+    [20, 0, 5, 20, 0, 20],
+  );
+});
+
+test("a client that replaces its connection only for its next call has missed none", () => {
+  const lazy = (next: number) =>
+    run((script) =>
+      script
+        .every(2, 0.5, 11, (at) => script.call(at, 0.01))
+        .at(11, (_, connection) => connection.ended("other"))
+        .dial(next - 0.01, "grpc")
+        .every(2, next, 62, (at) => script.call(at, 0.01)),
+    ).threshold("cut.call-errors < 1%");
+  match(lazy(12.5), /^met/);
+  match(lazy(14.5), /^inconclusive: .*had no connection/);
 });
 
 test("a blackhole on an instance and the silence after it hide its calls, as does an unreadable protocol", () => {

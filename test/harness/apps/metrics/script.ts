@@ -21,7 +21,7 @@ export class CallScript {
     this.#app = app;
     this.#tallies = new CallTallies(() => intervalsSoFar(this.#nowNs));
     this.#meters = instanceNames(app).map((name) => new CallMeter(name, () => this.#nowNs, this.#tallies));
-    this.#connections = this.#meters.map((meter) => meter.connect());
+    this.#connections = this.#meters.map((meter) => meter.connect("n1"));
     for (const connection of this.#connections) connection.reached("grpc");
   }
 
@@ -33,7 +33,7 @@ export class CallScript {
   /** The instance's later calls use a new connection. */
   dial(seconds: number, state: "handshake" | "grpc" | "http", instance = 0): this {
     const connect = (meter: CallMeter): void => {
-      this.#connections[instance] = meter.connect();
+      this.#connections[instance] = meter.connect("n1");
       this.#connections[instance].reached(state);
     };
     return this.at(seconds, connect, instance);
@@ -44,11 +44,11 @@ export class CallScript {
     start: number,
     length: number,
     ending: CallEnding | null = "answered",
-    { instance = 0, timeoutMs = null, isLogin = false } = {},
+    { instance = 0, timeoutMs = null, role = "call" } = {},
   ) {
     let end: EndCall;
     const begin = (_: CallMeter, connection: ConnectionObserver): void => {
-      end = connection.beginCall(timeoutMs, isLogin);
+      end = connection.beginCall(timeoutMs, role);
     };
     this.at(start, begin, instance);
     return ending === null ? this : this.at(start + length, () => end(ending));

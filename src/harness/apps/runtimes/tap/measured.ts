@@ -1,19 +1,21 @@
 /** Reports the start and the end of those calls whose duration says how well the store serves an instance. */
 import { MemberListRequest } from "../../../../proto/gen/etcdserverpb.ts";
 import { Auth, Cluster, Election, Lease, Lock, Maintenance, Watch } from "../../../../proto/gen/rpc.ts";
-import type { ConnectionObserver, EndCall } from "../../model/calls.ts";
+import type { CallRole, ConnectionObserver, EndCall } from "../../model/calls.ts";
 import { type Call, PENDING_MAX } from "./calls.ts";
 
-const UNMEASURED_PATHS: readonly string[] = [
-  // These wait by design.
-  Watch.Watch.path,
-  Lock.Lock.path,
-  Election.Campaign.path,
-  Election.Observe.path,
-  Maintenance.Snapshot.path,
-  // Client libraries probe members with this. A member without a quorum answers it, which would end an outage.
-  Maintenance.Status.path,
-];
+/** These wait by design. */
+const STREAM_PATHS: readonly string[] = [Watch.Watch.path, Election.Observe.path, Maintenance.Snapshot.path];
+
+/** Default: `call`. A member without a quorum answers a probe, which must not end an outage. */
+const ROLES: ReadonlyMap<string, CallRole> = new Map([
+  [Auth.Authenticate.path, "login"],
+  [Lock.Lock.path, "queued"],
+  [Election.Campaign.path, "queued"],
+  [Maintenance.Status.path, "probe"],
+  ["/grpc.health.v1.Health/Check", "probe"],
+  ["/health", "probe"],
+]);
 
 export interface RequestHead {
   readonly path: string;
@@ -29,23 +31,26 @@ export interface MeasuredCall extends Call {
 
 /** Adds the measurement to what else is read from the call at `path`. Null if there is neither. */
 export function measured(
-  { path, timeoutMs, resemblesProbe }: RequestHead,
+  { path, timeoutMs, resemblesProbe = false }: RequestHead,
   call: Call | null,
   observer: ConnectionObserver,
 ): MeasuredCall | null {
   if (path.startsWith("/v2/keys")) observer.hidesCalls("the v2 API");
-  if (!/^\/(etcdserverpb|v3electionpb|v3lockpb)\./.test(path) || UNMEASURED_PATHS.includes(path)) return call;
-  if (path === Cluster.MemberList.path) return resemblesProbe ? null : memberList(timeoutMs, observer);
+  const role = ROLES.get(path);
+  if (role !== undefined) return { ...call, settle: observer.beginCall(timeoutMs, role) };
+  if (!/^\/(etcdserverpb|v3electionpb|v3lockpb)\./.test(path) || STREAM_PATHS.includes(path)) return call;
+  if (path === Cluster.MemberList.path) return memberList(timeoutMs, resemblesProbe, observer);
   if (path === Lease.LeaseKeepAlive.path) return keepalives(call, timeoutMs, observer);
-  return { ...call, settle: observer.beginCall(timeoutMs, path === Auth.Authenticate.path) };
+  return { ...call, settle: observer.beginCall(timeoutMs) };
 }
 
 /** Only a linearizable list needs a quorum. Any other is a probe, like Status. */
-function memberList(timeoutMs: number | null, observer: ConnectionObserver): MeasuredCall {
+function memberList(timeoutMs: number | null, resemblesProbe: boolean, observer: ConnectionObserver): MeasuredCall {
   let end: EndCall | undefined;
   return {
     request(decode) {
-      if (decode(MemberListRequest).linearizable) end ??= observer.beginCall(timeoutMs);
+      const isCall = decode(MemberListRequest).linearizable && !resemblesProbe;
+      end ??= observer.beginCall(timeoutMs, isCall ? "call" : "probe");
     },
     settle: (ending) => end?.(ending),
   };

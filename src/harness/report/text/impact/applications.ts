@@ -55,6 +55,13 @@ const KINDS: Readonly<Record<Symptom, Kind>> = {
     text: (found) =>
       `${whoText(found)} had no connection for ${waitText(found, ({ unseen }) => unseen)}, which only the rate of calls shows`,
   },
+  silence: {
+    label: "calls",
+    measure: "call-rate",
+    sizeOf: ({ silence }) => silence?.missingCalls ?? 0,
+    text: (found) =>
+      `${whoText(found)} sent about ${plural(sum(found.affected.map(KINDS.silence.sizeOf)), "call")} fewer than usual in ${waitText(found, ({ silence }) => silence)}, while a connection was refused or hung, so calls may have failed inside the client`,
+  },
   lag: {
     label: "view",
     measure: "view-lag",
@@ -82,7 +89,9 @@ export function applicationImpacts(samples: Samples): readonly Impact[] {
     // The calls of an outage were slow too, and so were those that failed at an ordinary deadline.
     const isSlowNews = errors === undefined || (slow?.cases[0]?.affected[0].slowestNs ?? 0) > DEADLINE_USUAL_MAX_NS;
     const wait = firstOf("outage", "unconnected") ?? (isSlowNews ? slow : undefined);
-    const found = [firstOf("lost-hold", "lost-lease"), firstOf("lag"), wait, errors].flatMap((one) => one ?? []);
+    const found = [firstOf("lost-hold", "lost-lease"), firstOf("lag"), wait, firstOf("silence"), errors].flatMap(
+      (one) => one ?? [],
+    );
     const [first, ...also] = found.map(({ symptom, cases }, i) => impactOf(symptom, cases, found[i - 1]?.cases[0]));
     return first === undefined ? [] : { ...first, ...(also.length > 0 && { also }) };
   });
