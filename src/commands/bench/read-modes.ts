@@ -1,7 +1,7 @@
 /** `faultline bench read-modes`: its options and its output. */
 
 import { InvalidArgumentError } from "commander";
-import { benchmarkReadModes, readModePlans } from "../../harness/bench/read-modes/benchmark.ts";
+import { benchmarkReadModes, droppedFrom, readModePlans } from "../../harness/bench/read-modes/benchmark.ts";
 import type { BenchmarkConfig } from "../../harness/bench/read-modes/options.ts";
 import { atRate, overrunWarning, withinBudget } from "../../harness/bench/read-modes/time.ts";
 import { DEFAULT_WORKLOAD, defaultWorkloadIn, workloadOf } from "../../harness/bench/read-modes/workload.ts";
@@ -81,10 +81,11 @@ async function readModes(options: Options, line: CommandLine<typeof OPTIONS>): P
   if (morePlans.length > 0) throw new PlanError("faultline: give one plan, either as the argument or with --plan");
   if (set !== undefined && planFile === undefined) throw new PlanError("faultline: --set needs a plan to change");
   const plugins = await pluginsOf(options);
-  const { plan, registry } =
+  const loaded =
     planFile === undefined
-      ? { plan: null, registry: plugins.registry }
+      ? null
       : await loadPlanFile(planFile, { ...plugins, runtime, set, target: options.targets?.[0] ?? null });
+  const { plan, registry } = loaded ?? { plan: null, registry: plugins.registry };
   const targets = options.targets ?? (plan === null ? DEFAULT_TARGETS : [formatTarget(plan.target, registry.targets)]);
   for (const target of targets) readLaunchedTarget(target, registry.targets, "faultline: --target");
   const members = options.members ?? (plan === null ? DEFAULT_MEMBERS : [plan.members]);
@@ -104,6 +105,8 @@ async function readModes(options: Options, line: CommandLine<typeof OPTIONS>): P
   await enterPrivateNetwork(plans, { reportsDir: out });
   return await withSeriesContext("stopping, and writing the results so far", async (context) => {
     announce(context, [], budget);
+    const dropped = loaded === null ? [] : droppedFrom(loaded, plans);
+    for (const { summary } of dropped) context.progress.log(`warning: ${summary}`);
     const overrun = overrunWarning(config);
     if (overrun !== null) context.progress.log(`warning: ${overrun}`);
     await downloadReleases(plans, context);

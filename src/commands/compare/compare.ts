@@ -18,6 +18,7 @@ import { costDocument } from "../../harness/bench/costs/document.ts";
 import { prepareCosts } from "../../harness/bench/costs/prepare.ts";
 import { faultlineVersion } from "../../harness/host/package.ts";
 import { typoWarnings } from "../../harness/metrics/threshold-typos.ts";
+import { splitCostMetric } from "../../harness/model/costs.ts";
 import type { Plan } from "../../harness/model/plan.ts";
 import { withTarget } from "../../harness/plan/overrides.ts";
 import { isSet } from "../../harness/plan/settings.ts";
@@ -131,8 +132,10 @@ async function run(options: Options, line: Line): Promise<ResultDocument> {
 
 async function runCosts(request: CostComparisonRequest, options: Options, line: Line): Promise<ResultDocument> {
   const otherSettings = (options.set ?? []).filter((setting) => !isSet([setting], "costs.cases"));
+  const limitsOf = (name: string): readonly string[] =>
+    request.explicitLimits.flatMap(({ figure, text }) => (splitCostMetric(figure)?.costCase.name === name ? text : []));
   const repeat = (name: string): string =>
-    line.repeat({ seed: request.seed, set: [...otherSettings, `costs.cases=[${name}]`] });
+    line.repeat({ seed: request.seed, set: [...otherSettings, `costs.cases=[${name}]`], limit: limitsOf(name) });
   await enterNetworkFor([request.plan], request);
   return await withSeriesContext("stopping", async (context) => {
     const comparison = await compareCosts({ ...request, ...namingTargets(context, [request.a.text, request.b.text]) });
@@ -177,6 +180,14 @@ function requireTimeForPairs({ budget = COMPARE_MS }: Options): void {
 
 /** `faultline compare --calibrate`: measures how small a regression this host can detect. */
 async function runCalibration(options: Options): Promise<ResultDocument> {
+  const ofComparison = {
+    builds: options.a !== undefined,
+    "--limit": options.limit !== undefined,
+    "--thresholds": options.thresholds !== undefined,
+    "--safety-plan": options.safetyPlan !== DEFAULT_SAFETY_PLAN,
+  };
+  for (const [name, isGiven] of Object.entries(ofComparison))
+    if (isGiven) throw new CommandError(`faultline compare: --calibrate measures only this host, and takes no ${name}`);
   requireTimeForPairs(options);
   const seed = options.seed ?? randomSeed();
   const compared = await loadComparedPlan(options, { seed, ...(await pluginsOf(options)) });

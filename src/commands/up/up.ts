@@ -8,7 +8,7 @@ import { EXIT } from "../../harness/model/exit.ts";
 import { targetForms } from "../../harness/plan/target.ts";
 import { BUILT_IN } from "../../harness/registry.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
-import { commandPlan } from "../../harness/run/command-plan.ts";
+import { commandPlan, droppedWithoutCommand } from "../../harness/run/command-plan.ts";
 import { unlessForced } from "../../harness/run/hooks.ts";
 import { clusterPlanText, type ManagedCluster, withManagedCluster } from "../../harness/run/managed-cluster.ts";
 import { type LoadedPlan, loadPlanFile, loadPlanText } from "../../harness/run/plan-file.ts";
@@ -86,8 +86,9 @@ async function runCommand(options: Options, line: CommandLine<typeof OPTIONS>): 
   const { command, delay: delayMs = DEFAULT_DELAY_MS, timeout: timeoutMs = DEFAULT_TIMEOUT_MS } = options;
   if (options.plan === undefined) throw new CommandError(`a command requires --plan; got "${command[0]}"`);
   if (options.loop) throw new CommandError("--loop cannot be combined with a command");
-  const loaded = await commandPlan(await planOf(options), { command, delayMs, timeoutMs });
+  const { dropped, ...loaded } = await commandPlan(await planOf(options), { command, delayMs, timeoutMs });
   return await withSeriesContext("healing faults, stopping and saving partial results", async (context) => {
+    for (const { summary } of dropped) context.progress.log(`warning: ${summary}`);
     announce(context, [loaded]);
     const result = await runPlan({
       ...context,
@@ -116,11 +117,11 @@ async function up(options: Options): Promise<number> {
   );
   if (misplaced !== undefined) throw new CommandError(`--${misplaced} requires a command after --`);
   const loaded = await planOf(options);
-  if (loaded.plan.apps !== undefined)
-    throw new CommandError(`plan ${loaded.plan.name} has applications: use faultline run, or add a command after --`);
+  const dropped = droppedWithoutCommand(loaded);
   const progress = new Progress();
   const log = (text: string): void => progress.log(text);
   const interrupt = new Interrupt((signal) => log(`${signal}: healing and stopping`));
+  for (const { summary } of dropped) log(`warning: ${summary}`);
   const { signal } = interrupt;
   const keep = options.keep === true;
   const launch = { ...loaded, reportsDir: options.out, keep, environment: process.env, log, interruption: interrupt };

@@ -127,7 +127,7 @@ export interface CapacityResult {
   readonly phase: string;
   /** The thresholds that a rate must meet. */
   readonly thresholds: readonly string[];
-  /** The plan's faults and thresholds that concern only a part of the phase, or another phase. */
+  /** The plan's faults, thresholds and checks that concern only a part of the phase, or another phase. */
   readonly leftOut: readonly string[];
   /** The values of each varied parameter. */
   readonly varied: Readonly<Record<string, readonly (number | string)[]>>;

@@ -49,3 +49,9 @@ export function fitWarning(what: string, changes: readonly PlanChange[]): readon
   if (changes.length === 0) return [];
   return [{ subject: what, kind: "warning", summary: `Fitted ${what}: ${changesText(changes)}` }];
 }
+
+/** The warning that a command goes without the parts `names` of its plan. Empty if there are none. */
+export function droppedWarning(what: string, names: readonly string[], reason: string): readonly Evidence[] {
+  if (names.length === 0) return [];
+  return [{ subject: `dropped ${what}`, kind: "warning", summary: `Dropped ${what}: ${names.join(", ")} (${reason})` }];
+}

@@ -75,6 +75,26 @@ export function workloadChecks(plan: Plan, kinds: Kinds): ReadonlyMap<string, re
   );
 }
 
+/**
+ * The `listed` checks, and those of whatever `--set` has added to the plan, such as a workload, an application or
+ * users. The list was written for the plan `before` those settings, which is null if it is invalid without them.
+ */
+export function withAddedChecks(
+  listed: readonly string[],
+  before: Plan | null,
+  after: Plan,
+  kinds: Kinds,
+): readonly string[] {
+  const earlier = before === null ? [] : defaultChecks(before, kinds);
+  const earlierOfWorkloads = before && workloadChecks(before, kinds);
+  // A new workload may need a check that applied before too, and that the list's author could do without.
+  const needed = [...workloadChecks(after, kinds)].flatMap(([workload, checks]) =>
+    checks.filter((name) => earlierOfWorkloads?.get(workload)?.includes(name) !== true),
+  );
+  const added = defaultChecks(after, kinds).filter((name) => !earlier.includes(name) || needed.includes(name));
+  return [...listed, ...added.filter((name) => !listed.includes(name))];
+}
+
 function exercisedChecks(plan: Plan, { workloads }: Kinds): readonly string[] {
   return workloads.flatMap((kind) => {
     const settings = settingsOf(plan, kind);

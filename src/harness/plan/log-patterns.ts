@@ -1,6 +1,6 @@
 /** The key `failOnLog`, which plans and target files share. */
 import { z } from "zod";
-import { isFileTarget, type Plan } from "../model/plan.ts";
+import { isExternal, isFileTarget, type Plan } from "../model/plan.ts";
 
 const PATTERNS_MAX = 20;
 const PATTERN_MAX_LENGTH = 500;
@@ -38,6 +38,12 @@ export const logPatterns: z.ZodType<string[]> = z
 /** The patterns of the plan and of its target file. */
 export function logPatternsOf({ target, failOnLog = [] }: Pick<Plan, "target" | "failOnLog">): readonly string[] {
   return [...new Set([...failOnLog, ...((isFileTarget(target) && target.failOnLog) || [])])];
+}
+
+/** Why no run can search for the plan's patterns. Null if one can, or if the plan has none. */
+export function whyLogsUnread({ target, failOnLog = [] }: Pick<Plan, "target" | "failOnLog">): string | null {
+  if (failOnLog.length === 0 || !isExternal(target)) return null;
+  return "failOnLog needs the members' logs, which faultline does not have of a cluster that is already running";
 }
 
 /** One line for each escape of another syntax. They are no errors, because 0.5.0 accepted such patterns. */

@@ -16,6 +16,7 @@ import { traitsOf } from "../model/store-traits.ts";
 import { defaultChecks } from "./checks.ts";
 import { PlanError } from "./error.ts";
 import { UPGRADE_KIND, withUpgradeTargets } from "./faults.ts";
+import { whyLogsUnread } from "./log-patterns.ts";
 import { validatePlan } from "./plan.ts";
 import { type PlanScale, scaled } from "./scale.ts";
 import type { PlanKinds } from "./schema.ts";
@@ -92,7 +93,10 @@ function errorText({ path, message }: ValidationError): string {
 }
 
 /** The part of `whyImpossible` that already keeps a plan from loading: keys that its runtime or target cannot have. */
-export function whyMisplaced({ apps, resources, runtime, target }: Plan): string | null {
+export function whyMisplaced(plan: Plan): string | null {
+  const { apps, resources, runtime, target } = plan;
+  const unread = whyLogsUnread(plan);
+  if (unread !== null) return `${unread}; to run without it, add --set failOnLog=null`;
   if (apps !== undefined && (runtime === "kubernetes" || isExternal(target)))
     return "apps need a cluster that faultline launches with the runtime process or docker";
   const isLimited = Object.values(resources).some((limit) => limit !== null);

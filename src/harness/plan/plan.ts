@@ -7,7 +7,7 @@ import { FINAL_PHASE } from "../model/history.ts";
 import { planPosition } from "../model/old-spellings.ts";
 import { memberCount, type Plan } from "../model/plan.ts";
 import { withWorkloadKeys } from "../model/workload-keys.ts";
-import { checkErrors, defaultChecks, hasDefaultChecks } from "./checks.ts";
+import { checkErrors, defaultChecks, hasDefaultChecks, withAddedChecks } from "./checks.ts";
 import { parseLeniently } from "./coerce.ts";
 import { adviceSchema, hasCosts, ignoredSettingErrors } from "./costs.ts";
 import { PlanError } from "./error.ts";
@@ -18,8 +18,8 @@ import { forEditors, isFields, type SchemaNode, schemaAt } from "./json-schema.t
 import { sequenceErrors } from "./phases.ts";
 import { preloadErrors, resolvedKeys } from "./preload.ts";
 import { fromStoredPlan, survivesStoring } from "./record.ts";
-import { type PlanKinds, planSchemas, pluginPaths } from "./schema.ts";
-import { type AppliedSetting, applySettings, settingAt } from "./settings.ts";
+import { type PlanKinds, planSchemas, pluginPaths, type WrittenPlan } from "./schema.ts";
+import { type AppliedSetting, applySettings, isSet, settingAt } from "./settings.ts";
 import { whyNotLaunched } from "./target.ts";
 import { type PlanText, readPlanText, standardized, type ValidationError } from "./text.ts";
 import { topologyErrors } from "./topology.ts";
@@ -78,21 +78,45 @@ export function parsePlan(
     return setting === undefined ? written.source(path) : setting.source(path.slice(setting.path.length));
   });
   if (!parsed.success) throw failure(validationErrorsOf(parsed.error.issues, adviceSchema(final, json)));
-  const { seed, faults, checks, plugins: _named, ...rest } = withWorkloadKeys(parsed.data, workloads);
+  const seed = parsed.data.seed ?? randomSeed();
+  const listed = parsed.data.checks;
+  const withoutChecks = resolved(parsed.data, seed, kinds, locateUpgrade);
+  const checksOf = (): readonly string[] => {
+    if (listed === undefined) return defaultChecks(withoutChecks, kinds);
+    if (set.length === 0 || isSet(set, "checks") || isCostPlan) return listed;
+    const { data } = parseLeniently(
+      parser,
+      { ...(base as SchemaNode), target: (final as SchemaNode)["target"] },
+      written.source,
+    );
+    const before = data === undefined ? null : resolved(data, seed, kinds, locateUpgrade);
+    return withAddedChecks(listed, before, withoutChecks, kinds);
+  };
+  const plan: Plan = { ...withoutChecks, checks: checksOf() };
+  const errors = [...validatePlan(plan, kinds), ...storageErrors(plan, kinds)];
+  if (errors.length > 0) throw failure(errors);
+  return plan;
+}
+
+/** The plan with everything that its file leaves to be derived, except its checks. */
+function resolved(
+  written: WrittenPlan,
+  seed: number,
+  kinds: PlanKinds,
+  locateUpgrade: (named: string) => string,
+): Plan {
+  const workloads = kinds.workloads.map(({ name }) => name);
+  const { seed: _seed, faults, checks: _checks, plugins: _named, ...rest } = withWorkloadKeys(written, workloads);
   const { pluginFiles: plugins = [] } = kinds;
-  const withoutChecks = {
+  return {
     ...rest,
     keys: resolvedKeys(rest.keys, rest),
     members: memberCount(rest.target, rest.members),
     ...(plugins.length === 0 ? {} : { plugins }),
     faults: withUpgradeTargets(plannedFaults(faults, rest.phases, kinds.faults), locateUpgrade),
-    seed: seed ?? randomSeed(),
+    seed,
     checks: [],
   };
-  const plan: Plan = { ...withoutChecks, checks: checks ?? defaultChecks(withoutChecks, kinds) };
-  const errors = [...validatePlan(plan, kinds), ...storageErrors(plan, kinds)];
-  if (errors.length > 0) throw failure(errors);
-  return plan;
 }
 
 /** Reports each error at the setting that caused it, or else at its line in the file. */

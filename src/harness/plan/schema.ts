@@ -369,7 +369,9 @@ const planSchema = (kinds: PlanKinds) =>
     checks: z
       .array(z.enum(kinds.checks.map(({ name }) => name)))
       .min(1)
-      .describe("The consistency checks to run on the history. Default: all that apply to the plan.")
+      .describe(
+        "The consistency checks to run on the history. Whatever `--set` adds to the plan brings its own. Default: all that apply to the plan.",
+      )
       .optional(),
     failOnLog: logPatterns.optional(),
     epochs: epochsSchema
@@ -385,7 +387,7 @@ const planSchema = (kinds: PlanKinds) =>
   });
 
 /** A plan file as parsed, before the seed, the checks and the faults' names and times are filled in. */
-type WrittenPlan = { [Key in keyof Plan as Exclude<Key, "keys" | "seed" | "checks" | "faults">]: Plan[Key] } & {
+export type WrittenPlan = { [Key in keyof Plan as Exclude<Key, "keys" | "seed" | "checks" | "faults">]: Plan[Key] } & {
   readonly keys: KeySettings;
   readonly seed?: number | undefined;
   readonly checks?: readonly string[] | undefined;

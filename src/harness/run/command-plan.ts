@@ -1,8 +1,16 @@
-/** The plan of `up --plan FILE -- COMMAND`: a plan's cluster and faults, with the command as its only load. */
+/** What `up --plan FILE` takes of a plan: its cluster and its faults, with any command after `--` as the only load. */
+import { measureOf } from "../metrics/measures.ts";
+import { readThresholds } from "../metrics/thresholds.ts";
 import { groupDurationMs, phaseGroups } from "../model/alternation.ts";
+import { droppedWarning } from "../model/fit.ts";
+import { splitMetricName } from "../model/metric.ts";
+import type { Evidence } from "../model/outcome.ts";
+import type { Plan } from "../model/plan.ts";
+import type { Threshold } from "../model/threshold.ts";
 import { PlanError } from "../plan/error.ts";
 import { planText } from "../plan/plan.ts";
 import { settingTexts } from "../plan/settings.ts";
+import { droppedChecks, droppedThresholds } from "./left-out.ts";
 import { type LoadedPlan, loadPlanText } from "./plan-file.ts";
 
 const APP = "app";
@@ -16,11 +24,15 @@ interface CommandOptions {
   readonly timeoutMs: number;
 }
 
-/** As without a command, the plan's load, users, checks and thresholds are left out. Rejects with `PlanError`. */
+/**
+ * As without a command, the plan's load and users are left out, and with them their checks and thresholds, which
+ * `dropped` names. The other thresholds stay. Rejects with `PlanError`.
+ */
 export async function commandPlan(
-  { plan, registry }: LoadedPlan,
+  whole: LoadedPlan,
   { command, delayMs, timeoutMs }: CommandOptions,
-): Promise<LoadedPlan> {
+): Promise<LoadedPlan & { readonly dropped: readonly Evidence[] }> {
+  const { plan, registry } = whole;
   const [declared, ...others] = plan.apps ?? [];
   if (declared?.command !== undefined || others.length > 0)
     throw new PlanError(`plan ${plan.name} has applications of its own: use faultline run`);
@@ -40,5 +52,35 @@ export async function commandPlan(
     apps: [{ name, command, restart: "never", exits: [0], finishWithin: `${timeoutMs}ms` }],
   });
   // The user has consented to the plan, and has named the command.
-  return await loadPlanText(planText(plan, registry), `plan ${plan.name}`, ".", { registry, trust: true, set });
+  const loaded = await loadPlanText(planText(plan, registry), `plan ${plan.name}`, ".", { registry, trust: true, set });
+  const thresholds = (plan.thresholds ?? [])
+    .map((text) => text.trim())
+    .filter((text) => isMeasurableAlone(text, loaded.plan));
+  const dropped = [
+    ...droppedThresholds(plan, thresholds, "they cannot be measured with the command as the only load"),
+    ...droppedChecks(whole, loaded.plan.checks, "they examine faultline's own load, which up does not send"),
+  ];
+  return { ...loaded, plan: { ...loaded.plan, thresholds }, dropped };
+}
+
+/** The warnings about all that the plan asks to have checked, for `up` without a command. Throws `PlanError`. */
+export function droppedWithoutCommand(whole: LoadedPlan): readonly Evidence[] {
+  const { plan } = whole;
+  if (plan.apps !== undefined)
+    throw new PlanError(`plan ${plan.name} has applications: use faultline run, or add a command after --`);
+  const reason = "without a command after --, up gives no verdict";
+  return [
+    ...droppedThresholds(plan, [], reason),
+    ...droppedChecks(whole, [], reason),
+    ...droppedWarning("failures on log patterns", plan.failOnLog ?? [], `a match is printed, but ${reason}`),
+  ];
+}
+
+/** Whether a run of `plan`, in which faultline sends no requests, can decide the threshold. */
+function isMeasurableAlone(text: string, plan: Plan): boolean {
+  const { thresholds, errors } = readThresholds({ ...plan, thresholds: [text] });
+  // A growth is fitted only over a constant load.
+  const needsLoad = ({ figure }: Threshold): boolean =>
+    splitMetricName(figure)?.what === "request" || measureOf(figure)?.isGrowth === true;
+  return errors.length === 0 && !thresholds.some(needsLoad);
 }

@@ -68,7 +68,7 @@ function flapWarnings({ faults }: Plan, registry: Registry): readonly string[] {
 
 /** The keys that need members that faultline starts. */
 function startWarnings(plan: Plan): readonly string[] {
-  const { target, flags = {}, env = {}, peerTls = false, clientTls = false, failOnLog = [] } = plan;
+  const { target, flags = {}, env = {}, peerTls = false, clientTls = false } = plan;
   if (!isExternal(target)) return [];
   const isSet = {
     flags: Object.keys(flags).length > 0,
@@ -76,11 +76,9 @@ function startWarnings(plan: Plan): readonly string[] {
     peerTls,
     clientTls: clientTls !== false,
   };
-  const ignored = Object.entries(isSet).flatMap(([key, set]) =>
+  return Object.entries(isSet).flatMap(([key, set]) =>
     set ? [`\`${key}\` does not change a cluster that is already running`] : [],
   );
-  const unread = "`failOnLog` has no effect: faultline has no logs of a cluster that is already running";
-  return failOnLog.length === 0 ? ignored : [...ignored, unread];
 }
 
 /** This is no error, because `up` has no users of its own, and a variation or a shrink may take a plan's away. */

@@ -11,6 +11,7 @@ import type { ResultDocument } from "../../report/document/result.ts";
 import { writeReport } from "../../report/run/write.ts";
 import { writtenBytesOf } from "../../run/external/written-bytes.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
+import { uncheckedWarnings } from "../../run/left-out.ts";
 import { writePack } from "../../run/pack/file.ts";
 import { saveResult } from "../../run/series/save-result.ts";
 import type { SeriesContext } from "../../run/series/series.ts";
@@ -43,7 +44,7 @@ export async function benchmarkCapacity(
   context: SeriesContext,
 ): Promise<ResultDocument> {
   const { subjects, varied, phase } = prepared;
-  const [{ target, design }] = subjects as [SearchSubject];
+  const [{ target }] = subjects as [SearchSubject];
   checkReportsDir(reportsDir);
   const steps = new Map(
     subjects.map(({ target, design }) => [target, { ...target, plan: design.planAt(design.range.min, 0) }]),
@@ -87,7 +88,7 @@ export async function benchmarkCapacity(
     plan: target.plan.name,
     phase,
     thresholds: [...new Set(subjects.flatMap((one) => one.design.thresholds))],
-    leftOut: design.leftOut,
+    leftOut: leftOutOf(subjects),
     varied,
     startedAt: startedAt.toISOString(),
     tookMs: Date.now() - startedAt.getTime(),
@@ -124,5 +125,15 @@ function announce({ subjects, phase, stepMs, budgetMs }: Prepared, { progress }:
   );
   progress.log(`thresholds: ${design.thresholds.join("; ")}`);
   for (const warning of design.warnings) progress.log(`warning: ${warning}`);
-  if (design.leftOut.length > 0) progress.log(`left out of the plan: ${design.leftOut.join("; ")}`);
+  const unchecked = subjects.flatMap(({ target, design }) =>
+    uncheckedWarnings(design.planAt(design.range.min, 0), target.registry),
+  );
+  for (const summary of new Set(unchecked.map((one) => one.summary))) progress.log(`warning: ${summary}`);
+  const leftOut = leftOutOf(subjects);
+  if (leftOut.length > 0) progress.log(`left out of the plan: ${leftOut.join("; ")}`);
+}
+
+/** With `--vary`, each search may have another plan. */
+function leftOutOf(subjects: readonly SearchSubject[]): readonly string[] {
+  return [...new Set(subjects.flatMap(({ design }) => design.leftOut))];
 }

@@ -102,7 +102,7 @@ function isolated(load: Load): Pick<Plan, "phases" | "faults"> {
 export class Design {
   /** The thresholds of a step, as written. */
   readonly thresholds: readonly string[];
-  /** The plan's faults and thresholds that do not apply to a step. */
+  /** The plan's faults, thresholds and checks that do not apply to a step. */
   readonly leftOut: readonly string[];
   /** Names the thresholds that are probably mistyped. */
   readonly warnings: readonly string[];
@@ -137,12 +137,6 @@ export class Design {
     const added = [...(limits.length === 0 ? [DEFAULT_THRESHOLD] : []), ...(coversErrors ? [] : [ERROR_THRESHOLD])];
     this.thresholds = [...new Set([...usable.map(({ text }) => text), ...added])];
     this.warnings = typoWarnings(usable, plan);
-    this.leftOut = [
-      ...plan.faults.flatMap((fault) =>
-        fault.phase !== phase.name || part.faults.includes(fault) ? [] : `fault ${fault.name}`,
-      ),
-      ...own.flatMap((text) => (this.thresholds.includes(text.trim()) ? [] : `threshold ${text}`)),
-    ];
     [this.#load, this.#kinds, this.#stepMs] = [load, kinds, stepMs];
     const { thresholds } = readThresholds({ ...part, thresholds: this.thresholds });
     this.#requestsNeeded = Math.max(...thresholds.map((threshold) => requestsFor(threshold, load)));
@@ -152,7 +146,15 @@ export class Design {
       throw new PlanError(
         `the thresholds need ${this.#requestsNeeded} requests in a step, which take too long at ${this.range.max}/s: raise --step or --max-rate`,
       );
-    const [error] = validatePlan(this.planAt(min, plan.seed), kinds);
+    const step = this.planAt(min, plan.seed);
+    this.leftOut = [
+      ...plan.faults.flatMap((fault) =>
+        fault.phase !== phase.name || part.faults.includes(fault) ? [] : `fault ${fault.name}`,
+      ),
+      ...own.flatMap((text) => (this.thresholds.includes(text.trim()) ? [] : `threshold ${text}`)),
+      ...plan.checks.flatMap((name) => (step.checks.includes(name) ? [] : `check ${name}`)),
+    ];
+    const [error] = validatePlan(step, kinds);
     if (error !== undefined)
       throw new PlanError(`plan ${plan.name}, as a step: ${error.path.join(".")}: ${error.message}`);
   }

@@ -4,6 +4,7 @@ import { MEASURES, measureOf } from "../../metrics/measures.ts";
 import { hasOpenLoopInterval, thresholdsForPart } from "../../metrics/open-loop.ts";
 import { readThresholds } from "../../metrics/thresholds.ts";
 import { phaseGroups } from "../../model/alternation.ts";
+import { droppedWarning } from "../../model/fit.ts";
 import { PRELOAD_PHASE } from "../../model/history.ts";
 import { OPEN_LOOP, WHOLE_RUN } from "../../model/metric.ts";
 import type { Evidence } from "../../model/outcome.ts";
@@ -92,9 +93,4 @@ function errorAllowances(part: Plan, whole: Plan, phase: Phase): readonly string
     .map((text) => text.replace(`.${scope}.`, `.${WHOLE_RUN}.`));
   const { thresholds } = readThresholds({ ...part, thresholds: texts });
   return thresholds.filter(({ figure }) => measureOf(figure) === MEASURES.errors).map(({ text }) => text);
-}
-
-function droppedWarning(what: string, names: readonly string[], reason: string): readonly Evidence[] {
-  if (names.length === 0) return [];
-  return [{ subject: `dropped ${what}`, kind: "warning", summary: `Dropped ${what}: ${names.join(", ")} (${reason})` }];
 }

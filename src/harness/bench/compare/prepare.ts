@@ -7,6 +7,7 @@ import { withTarget } from "../../plan/overrides.ts";
 import { RunError } from "../../run/error.ts";
 import { requireFitted } from "../../run/fit/load.ts";
 import { refusalOf, refuseImpossible } from "../../run/launch/possible.ts";
+import { droppedThresholds, uncheckedWarnings } from "../../run/left-out.ts";
 import {
   type LoadedPlan,
   loadPlanFile,
@@ -23,6 +24,8 @@ import type { CompareOptions } from "./options.ts";
 import { withRaisedLoad } from "./raised-load.ts";
 
 export const DEFAULT_SAFETY_PLAN = "safety";
+/** The plan's thresholds were chosen for one cluster under the whole plan, and not for two that share the host. */
+const WHY_NO_THRESHOLDS = "a comparison runs one phase on two builds at once, and evaluates only those of --thresholds";
 
 /** The inputs as named on the command line. Plans are named as `loadPlanFile` expects. */
 export interface ComparisonSources {
@@ -45,25 +48,33 @@ type LoadedComparedPlan = ComparedPlan & Pick<CompareOptions, "registry">;
 
 /**
  * The plan that supplies the load, reduced to its measured phase, and fitted to all of `targets`. Rejects with
- * `PlanError` or `RunError`.
+ * `PlanError` or `RunError`. `given` are the thresholds of `--thresholds`, which may be the plan's own.
  */
 export async function loadComparedPlan(
   { plan: argument, runtime, set, keepFaults }: ComparisonSources,
   common: LoadOptions,
   targets: readonly Target[] = [],
+  given: readonly string[] = [],
 ): Promise<LoadedComparedPlan> {
   const options = { ...common, runtime, set, text: await readPlanOnce(argument) };
   const purpose = keepFaults ? "delayed-comparison" : "comparison";
-  const { loaded, changes } = await requireFitted({ argument, options, targets, purpose }, async (fittedSet) => {
+  const fitted = await requireFitted({ argument, options, targets, purpose }, async (fittedSet) => {
     const { plan, registry } = await loadPlanFile(argument, { ...options, set: fittedSet, target: { kind: "ts" } });
     const phase = comparedPhase(plan);
     if (phase === null) throw new RunError(`${argument}: ${NO_COMPARED_PHASE}`, "usage");
     const compared = comparedPlan(plan, phase, registry, keepFaults);
     for (const target of targets.filter(isFileTarget))
       refuseImpossible({ plan: withTarget(compared.plan, target, registry), registry });
-    return { ...compared, registry };
+    return { ...compared, registry, whole: plan };
   });
-  return { ...loaded, dropped: [...fitWarning(`the plan ${loaded.plan.name}`, changes), ...loaded.dropped] };
+  const { whole, ...loaded } = fitted.loaded;
+  const dropped = [
+    ...fitWarning(`the plan ${whole.name}`, fitted.changes),
+    ...loaded.dropped,
+    ...droppedThresholds(fitted.original?.plan ?? whole, given, WHY_NO_THRESHOLDS),
+    ...uncheckedWarnings(loaded.plan, loaded.registry),
+  ];
+  return { ...loaded, dropped };
 }
 
 /**
@@ -79,9 +90,15 @@ async function loadSafetyPlan(
   // The default plan may drop a fault that the store does not support, because the user did not ask for that fault.
   const purpose = argument === DEFAULT_SAFETY_PLAN ? "default-safety" : "run";
   const { loaded, changes } = await requireFitted({ argument, options, targets, purpose }, async (set) => {
-    const { plan, registry } = await loadPlanFile(argument, { ...options, set, target: { kind: "ts" } });
+    const { plan, registry, hasDefaultChecks } = await loadPlanFile(argument, {
+      ...options,
+      set,
+      target: { kind: "ts" },
+    });
     for (const target of targets) {
-      const refusal = refusalOf({ plan: withTarget(plan, target, registry), registry });
+      const moved = withTarget(plan, target, registry);
+      // A list that happens to equal the default checks must not shrink to what the target allows.
+      const refusal = refusalOf({ plan: hasDefaultChecks ? moved : { ...moved, checks: plan.checks }, registry });
       if (refusal instanceof RunError && refusal.kind === "environment") throw refusal;
       if (refusal !== null)
         throw new RunError(`safety plan ${plan.name}: ${refusal.message}; choose another with --safety-plan`, "usage");
@@ -100,12 +117,13 @@ export async function prepareComparison(
   options: LoadOptions,
   targets: readonly Target[] = [],
 ): Promise<LoadedComparedPlan & Pick<CompareOptions, "safety" | "limits" | "thresholds">> {
-  const { registry, ...written } = await loadComparedPlan(sources, options, targets);
+  const file = sources.thresholds;
+  const texts = file === undefined ? [] : await readThresholdFile(file);
+  const given = texts.map((text) => text.trim());
+  const { registry, ...written } = await loadComparedPlan(sources, options, targets, given);
   const { limits, errors } = readLimits(sources.limit ?? [], written.plan, written.phase);
   refuse("--limit", errors);
   const { plan, phase, dropped } = withRaisedLoad(written, limits, sources.duration);
-  const file = sources.thresholds;
-  const texts = file === undefined ? [] : await readThresholdFile(file);
   const read = readPairedThresholds(texts, plan, phase, sources.duration ?? longestMeasuredMs(plan, phase, limits));
   refuse(String(file), read.errors);
   const safety = await loadSafetyPlan(sources, { ...options, registry }, targets);

@@ -176,24 +176,16 @@ function unmeasuredEvidence(cases: readonly CostCase[]): readonly Evidence[] {
   return [{ subject: "cases", kind: "inconclusive", cause: "no-result", summary: `Not measured: ${text}`, ...details }];
 }
 
-/**
- * The evidence for a limit whose metric was not measured. If `costs.cases` excludes its case, it is only a warning,
- * because the command that repeats one case keeps the limits of all cases. So it is if the builds define its counter
- * differently, because the same limits must serve the comparisons before and after such an upgrade.
- */
+/** The doubt about a limit of the user's whose metric was not measured. */
 function unmeteredEvidence(limit: Limit, findings: CostFindings): Evidence {
-  const subject = limitSubject(limit);
-  const ineffective = (cause: string): Evidence => ({
-    subject,
-    kind: "warning",
-    summary: `The ${subject} has no effect: ${cause}`,
-  });
-  if (!findings.limits.includes(limit)) return ineffective("costs.cases leaves out its case");
-  if (incomparableMeasures(findings).some((measure) => measure === splitCostMetric(limit.figure)?.measure))
-    return ineffective("the two builds count its measure differently");
+  const doubt = { subject: limitSubject(limit), kind: "inconclusive", cause: "no-result" } as const;
+  if (incomparableMeasures(findings).some((measure) => measure === splitCostMetric(limit.figure)?.measure)) {
+    const summary = `${limit.figure} has a limit, but the two builds count its measure differently`;
+    return { ...doubt, summary, advice: "Remove the limit until the baseline counts it as the new build does." };
+  }
   const summary = `${limit.figure} has a limit, but was not measured on both builds`;
   const advice = "Remove the limit if a build lacks its case or its measure. The heap needs `--enable-pprof`.";
-  return { subject, kind: "inconclusive", cause: "no-result", summary, advice };
+  return { ...doubt, summary, advice };
 }
 
 function incomparableMeasures({ samples }: CostFindings): readonly CostMeasureName[] {

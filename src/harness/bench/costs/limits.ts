@@ -23,13 +23,16 @@ export function withDefaultCostLimits(settings: CostSettings, explicit: readonly
   );
 }
 
-/** Parses limits such as "cost.keepalive.cpu 3x" or "cost.put.wal-bytes +10%". */
-export function readCostLimits(texts: readonly string[]): ReadLimits {
+/** Parses limits such as "cost.keepalive.cpu 3x" or "cost.put.wal-bytes +10%", on the cases of `settings`. */
+export function readCostLimits(texts: readonly string[], settings: CostSettings = DEFAULT_COSTS): ReadLimits {
+  const measured = withDefaultCostLimits(settings, []).map(({ figure }) => figure);
   const limits: Limit[] = [];
   const errors: ReadLimits["errors"][number][] = [];
   for (const [index, text] of texts.entries()) {
     const limit = parseCostLimit(text);
     if (typeof limit === "string") errors.push({ index, message: limit });
+    else if (!measured.includes(limit.figure))
+      errors.push({ index, message: `${limit.figure} is not measured, because costs.cases leaves out its case` });
     else if (limits.some(({ figure }) => figure === limit.figure))
       errors.push({ index, message: `${limit.figure} has two limits` });
     else limits.push(limit);
@@ -39,7 +42,6 @@ export function readCostLimits(texts: readonly string[]): ReadLimits {
 
 /** Returns a string on error. */
 export function parseCostLimit(text: string): CostLimit | string {
-  // Limits on excluded cases are valid too, because the command that repeats one case keeps all limits.
   const known = withDefaultCostLimits(DEFAULT_COSTS, []).map(({ figure }) => figure);
   const [, metric, sign, amount, suffix] = LIMIT_FORM.exec(text) ?? [];
   if (metric === undefined) return `"${text}" is not a limit; expected, for example, 'cost.keepalive.cpu 3x'`;

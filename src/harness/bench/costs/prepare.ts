@@ -28,7 +28,7 @@ export async function prepareCosts(
   };
   for (const [option, isGiven] of Object.entries(steadyOptions))
     if (isGiven) throw new RunError(`${option} needs a plan with phases, and ${plan.name} has \`costs\``, "usage");
-  const { limits, errors } = readCostLimits(sources.limit ?? []);
+  const { limits, errors } = readCostLimits(sources.limit ?? [], costs);
   refuse("--limit", errors);
   return { plan, registry, costs, limits: withDefaultCostLimits(costs, limits), explicitLimits: limits };
 }

@@ -49,7 +49,18 @@ export function defaultWorkloadIn(runtime: Runtime | undefined): Workload {
 
 /** Without writes no data ages, and without reads there is nothing to compare. */
 const WRITE_PERCENT = { min: 5, max: 80 } as const;
-const CLUSTER_KEYS = ["runtime", "proxy", "resources", "flags", "env", "peerTls", "clientTls", "logLevel", "topology"];
+const CLUSTER_KEYS = [
+  "runtime",
+  "proxy",
+  "resources",
+  "flags",
+  "env",
+  "peerTls",
+  "clientTls",
+  "logLevel",
+  "failOnLog",
+  "topology",
+];
 
 /** The plan's cluster, keys and connections, with the rate and the writes of its longest measured open-loop phase. */
 export function workloadOf(plan: Plan, registry: Registry): Workload {

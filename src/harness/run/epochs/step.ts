@@ -74,7 +74,8 @@ export function verdictOfEpochs(merged: Checked, run: EpochsSoFar): Verdict {
   const { header, settings, unfinished } = run;
   const { electionTimeoutMs } = settings.liveness;
   const checked = verdictOf(merged, run, { ...settings, nowMs });
-  const measured = { ...run, members: header.members, electionTimeoutMs, isUnfinished: unfinished !== null };
+  const isUnfinished = unfinished !== null;
+  const measured = { ...run, members: header.members, electionTimeoutMs, unchecked: settings.unchecked, isUnfinished };
   return withMetrics(unfinished === null ? checked : withDoubt(checked, unfinished), measured);
 }
 

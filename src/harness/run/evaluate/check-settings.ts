@@ -10,6 +10,7 @@ import { Periods } from "../../metrics/periods.ts";
 import { plannedMembers } from "../../metrics/places.ts";
 import { readThresholds } from "../../metrics/thresholds.ts";
 import type { RunEvent } from "../../model/events.ts";
+import type { Evidence } from "../../model/outcome.ts";
 import {
   hasRaceDetector,
   isFileTarget,
@@ -24,12 +25,15 @@ import { longestRttMs } from "../../model/topology.ts";
 import { settingsOf } from "../../plan/workloads.ts";
 import type { Registry } from "../../registry.ts";
 import { launchedSettings } from "../launch/extra-targets.ts";
+import { uncheckedWarnings } from "../left-out.ts";
 import { sharesStore } from "../observe/load.ts";
 import { electionTimeoutMsOf, hasQuota } from "../observe/recovery.ts";
 
 /** The options that are plain data, which can be passed to another thread. */
 export interface CheckSettings extends Omit<RunChecksOptions, "kinds" | "nowMs" | "budget"> {
   readonly liveness: LivenessOptions;
+  /** The warnings about the parts of the plan that its checks do not cover. */
+  readonly unchecked: readonly Evidence[];
 }
 
 interface Measured extends Pick<LivenessOptions, "starvation" | "cpuSaturation" | "account"> {
@@ -48,6 +52,7 @@ export function checkSettingsOf(plan: Plan, registry: Registry, measured: Measur
   );
   return {
     checks: plan.checks,
+    unchecked: uncheckedWarnings(plan, registry),
     leases: settingsOf(plan, LEASES)?.count ?? 0,
     hasUnrecordedCompactions: compactsAgain || launchedSettings(plan, registry).mayAutoCompact,
     compactingFaults: compacting,

@@ -66,7 +66,14 @@ export function checkTables(
     onProgress,
   );
   const { electionTimeoutMs } = settings.liveness;
-  const run = { plan, members: tables.header.members, events, samples, electionTimeoutMs };
+  const run = {
+    plan,
+    members: tables.header.members,
+    events,
+    samples,
+    electionTimeoutMs,
+    unchecked: settings.unchecked,
+  };
   return withMetrics(checked, run, remeasured);
 }
 

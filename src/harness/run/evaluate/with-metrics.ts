@@ -7,12 +7,14 @@ import { measuredIntervals } from "../../metrics/intervals.ts";
 import { metricsOf } from "../../metrics/metrics.ts";
 import { evaluateRunThresholds, readThresholds } from "../../metrics/thresholds.ts";
 import { type RunEvent, wasCutShort } from "../../model/events.ts";
-import type { Evidence } from "../../model/outcome.ts";
+import { ABOUT_RUN, about, type Evidence } from "../../model/outcome.ts";
 import { outsideKills } from "../../model/outside-kills.ts";
 import { hasRaceDetector, type Plan } from "../../model/plan.ts";
 import { roundTripWarning } from "../../model/round-trip-warning.ts";
 import type { Samples } from "../../model/samples.ts";
+import type { ThresholdResult } from "../../model/threshold.ts";
 import type { Verdict } from "../../model/verdict.ts";
+import { whyLogsUnread } from "../../plan/log-patterns.ts";
 import { skippedAuditWarnings } from "./audit-warnings.ts";
 import { faultWarnings } from "./fault-warnings.ts";
 import { afterInterrupt, beforeEnd, gate } from "./gate.ts";
@@ -27,6 +29,8 @@ interface MeasuredRun {
   readonly events: readonly RunEvent[];
   readonly samples: Samples;
   readonly electionTimeoutMs: number;
+  /** The warnings about the parts of the plan that its checks do not cover. Default: none. */
+  readonly unchecked?: readonly Evidence[];
   /** Whether the run goes on or was killed. Default: false. */
   readonly isUnfinished?: boolean;
 }
@@ -43,6 +47,8 @@ export function withMetrics(checked: Verdict, run: MeasuredRun, measured: Sample
   const stability = { ...run, recoveryNs: RECOVERY_ELECTIONS * run.electionTimeoutMs * 1e6 };
   return gate(
     amendVerdict(withListAdvice(checked, plan, events), [
+      ...unjudgedRequests(plan, results),
+      ...(run.unchecked ?? []),
       ...topologyWarnings(samples),
       ...faultWarnings(events),
       ...logWarnings(events),
@@ -59,6 +65,28 @@ export function withMetrics(checked: Verdict, run: MeasuredRun, measured: Sample
     hasRaceDetector(plan.target),
     outsideKills(events),
   );
+}
+
+/**
+ * The doubts about whatever the plan asks for that has no result. A command refuses such a plan before its run, but a
+ * stored or a derived plan has not been validated by this release.
+ */
+function unjudgedRequests(plan: Plan, results: readonly ThresholdResult[]): readonly Evidence[] {
+  const thresholds = (plan.thresholds ?? [])
+    .map((text) => text.trim())
+    .filter((text) => !results.some((result) => result.text === text))
+    .map(
+      (text): Evidence => ({
+        ...about("threshold", text),
+        kind: "inconclusive",
+        cause: "no-result",
+        summary: `Threshold inconclusive: ${text}, which this run cannot measure`,
+      }),
+    );
+  const unread = whyLogsUnread(plan);
+  return unread === null
+    ? thresholds
+    : [...thresholds, { ...ABOUT_RUN, kind: "inconclusive", cause: "log-unchecked", summary: unread }];
 }
 
 function topologyWarnings({ environment: { roundTrips = [], path } }: Samples): readonly Evidence[] {

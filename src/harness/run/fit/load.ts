@@ -64,7 +64,7 @@ export async function loadFitted<Loaded>(
   }
   const { original, fit } = found;
   if (!(asWritten instanceof Error || fit.changes.some(({ kind }) => kind === "flag"))) return unchanged(asWritten);
-  const common = { settings: fit.settings, changes: changesFor(purpose, fit), original };
+  const common = { settings: fit.settings, changes: changesFor(purpose, original, fit), original };
   const reason = whyOtherSize(original.plan, options.scale?.members, targets) ?? whyPointless(purpose, original, fit);
   if (reason !== null) return { ...common, loaded: null, whyPointless: reason };
   const loaded = await orRefusal(load([...set, ...fit.settings]));
@@ -79,7 +79,7 @@ export function isShippedPlan(argument: string): boolean {
 
 /**
  * Like `loadFitted`, for a command that has only this plan. It rejects with `RunError` if the fitted plan is pointless,
- * or lacks something that the user asked to have judged.
+ * or lacks something that the user asked to have checked.
  */
 export async function requireFitted<Loaded>(
   request: FitRequest,

@@ -19,15 +19,21 @@ const IGNORED: Readonly<Record<Purpose, readonly PlanChange["kind"][]>> = {
   "default-safety": [],
   comparison: ["fault", "threshold"],
   "delayed-comparison": ["threshold"],
-  hunt: ["operation", "fault", "check", "threshold"],
+  hunt: ["operation", "fault", "threshold"],
 };
 
 /** This workload has no check of its own: it only makes the rest of the load harder to serve. */
 const BACKGROUND_WORKLOAD = "compactions";
 const USUAL_MEMBERS = 3;
 
-export function changesFor(purpose: Purpose, { changes }: Fit): readonly PlanChange[] {
-  return changes.filter(({ kind }) => !IGNORED[purpose].includes(kind));
+export function changesFor(
+  purpose: Purpose,
+  { hasDefaultChecks }: LoadedPlan,
+  { changes }: Fit,
+): readonly PlanChange[] {
+  // The random plans of a hunt have default checks of their own.
+  const ignored = purpose === "hunt" && hasDefaultChecks ? [...IGNORED.hunt, "check"] : IGNORED[purpose];
+  return changes.filter(({ kind }) => !ignored.includes(kind));
 }
 
 /** Why a pass of the fitted plan would say nothing about what `original` tests. Null if it would. */

@@ -1,4 +1,4 @@
-/** Tells what the user asked to have judged from what a shipped plan brings. Fitting may leave out only the latter. */
+/** Tells what the user asked to have checked from what a shipped plan brings. Fitting may leave out only the latter. */
 import type { PlanChange } from "../../model/fit.ts";
 import { workloadChecks } from "../../plan/checks.ts";
 import { splitSetting } from "../../plan/settings.ts";

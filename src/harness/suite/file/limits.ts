@@ -6,7 +6,7 @@ import type { Plan } from "../../model/plan.ts";
 
 /** Null if the plan has nothing to compare. */
 export function limitErrors(texts: readonly string[], plan: Plan): ReadLimits["errors"] | null {
-  if (plan.costs !== undefined) return readCostLimits(texts).errors;
+  if (plan.costs !== undefined) return readCostLimits(texts, plan.costs).errors;
   const phase = comparedPhase(plan);
   return phase === null ? null : readLimits(texts, plan, phase).errors;
 }

@@ -44,7 +44,7 @@ test("a step has the warm-ups, a ramp and one phase at a constant rate, without 
   assert.deepEqual(phases[2]?.loop, { kind: "open", arrivals: "poisson", ratePerSecond: 2000 });
   assert.deepEqual([faults, checks.includes("serializable"), checks.includes("linearizable")], [[], false, true]);
   assert.deepEqual(near.thresholds, ["put.near.p99 < 80ms", "request.run.errors < 1%"]);
-  assert.deepEqual(near.leftOut, ["fault cut", "threshold put.cut.outage < 3s"]);
+  assert.deepEqual(near.leftOut, ["fault cut", "threshold put.cut.outage < 3s", "check serializable"]);
 });
 
 test("a given threshold selects its phase, whose lasting fault covers the step; the run folder repeats it", () => {

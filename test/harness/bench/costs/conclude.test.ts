@@ -82,9 +82,8 @@ test("a limit on a measure that its case lacks is refused with the measures of t
   assert.match(message, /the measures of concurrent-put are cpu, allocated, .*, open-files$/);
 });
 
-test("a limit on a case that does not run is named", () => {
-  const [warning] = warnings(concludeCosts(findings([sample({ [CPU]: 1 })], ["cost.put.cpu 2x"])));
-  assert.match(warning, /cost\.put\.cpu 2x has no effect/);
+test("a limit on a case that does not run is refused", () => {
+  assert.match(readCostLimits(["cost.put.cpu 2x"], SETTINGS).errors[0].message, /costs\.cases leaves out its case/);
 });
 
 test("the answer names the CPU of the case that rose the most", () => {
@@ -150,11 +149,11 @@ test("WAL bytes are left out between a build that counts them twice and one that
 
   const samples = [sample({ [CPU]: 1 }, { incomparable: ["wal-bytes"] })];
   const limited = concludeCosts(findings(samples, ["cost.get.wal-bytes 1.1x"]));
-  assert.equal(limited.exitCode, 0);
-  assert.deepEqual(warnings(limited), [
-    "The limit cost.get.wal-bytes 1.1x has no effect: the two builds count its measure differently",
-    "Left out what the two builds count differently: WAL bytes",
-  ]);
+  assert.equal(limited.exitCode, 3);
+  assert.equal(limited.headline, "cost.get.wal-bytes has a limit, but the two builds count its measure differently");
+  const unlimited = concludeCosts(findings(samples));
+  assert.equal(unlimited.exitCode, 0);
+  assert.deepEqual(warnings(unlimited), ["Left out what the two builds count differently: WAL bytes"]);
   assert.equal(concludeCosts(findings(samples, ["cost.get.allocated 2x"])).exitCode, 3);
 });
 
