@@ -107,9 +107,25 @@ interface InstancePeriods {
   readonly lagsNs?: readonly number[];
 }
 
+/** A view that still lagged more than a healthy failover after a heal, while no fault was in its way. */
+export interface LateView {
+  readonly instance: string;
+  /** The fault that had healed. */
+  readonly fault: string;
+  readonly afterHealNs: number;
+  /** The whole lag. */
+  readonly lag: LongestWait;
+  /** The interval that follows the heal, or the last one of the lag if none does. */
+  readonly interval: string;
+}
+
 export interface AppSummary {
   readonly app: string;
   readonly intervals: readonly AppIntervalSummary[];
   readonly buckets: readonly CallBucket[];
   readonly periods: readonly InstancePeriods[];
+  /** The store's messages for the `unserved` calls of the interval `run`, the commonest first. Absent up to 0.9.0. */
+  readonly unserved?: readonly { readonly message: string; readonly count: number }[];
+  /** The worst case. Absent if there was none, and up to 0.9.0. */
+  readonly lateView?: LateView;
 }

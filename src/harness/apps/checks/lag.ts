@@ -55,7 +55,7 @@ function summaryOf(outsideNs: number, records: AppHistory["records"]): string {
   const longest = `, longest lag ${formatRoughDuration(longestNs)}`;
   if (longestNs === outsideNs) return longest;
   const outside = outsideNs === 0 ? "none" : formatRoughDuration(outsideNs);
-  return `${longest} (${outside} outside faults)`;
+  return `${longest} (${outside} outside faults and their recovery)`;
 }
 
 /** The parts of an instance's lags in which no fault affected it or its members. */

@@ -35,6 +35,8 @@ export interface EndedCall extends Span {
   readonly outcome: "ok" | "unfinished" | CallError;
   /** Set for a timeout that the store reported before the call's own deadline. Its latency is no lower bound. */
   readonly isAnswered?: true;
+  /** The store's message for a call that it could not serve. */
+  readonly message?: string;
 }
 
 export interface CallSink {
@@ -143,8 +145,8 @@ export class CallMeter implements CallObserver {
     this.#outages.began(call.startNs);
     this.#silences.began(call);
     if (call.isLogin) this.#refused.loginBegan();
-    return (ending) => {
-      if (connection.calls.delete(call)) this.#end(connection, call, ending);
+    return (ending, message) => {
+      if (connection.calls.delete(call)) this.#end(connection, call, ending, false, message);
     };
   }
 
@@ -194,7 +196,7 @@ export class CallMeter implements CallObserver {
   }
 
   /** With `mayBeExiting`, an error is counted only once the instance has lived on. */
-  #end({ member }: Connection, call: OpenCall, ending: CallEnding, mayBeExiting = false): void {
+  #end({ member }: Connection, call: OpenCall, ending: CallEnding, mayBeExiting = false, message?: string): void {
     const span = { startNs: call.startNs, endNs: this.#nowNs() };
     const outcome = outcomeOf(call, ending, span.endNs);
     const result = outcome === "ok" || outcome === "cancelled" ? outcome : "failed";
@@ -210,7 +212,13 @@ export class CallMeter implements CallObserver {
     else this.#refused.callEnded(span, isRefused ? "refused" : result);
     if (outcome === "cancelled" || isRefused) return;
     const isAnswered = ending === "timeout" && !hasReachedDeadline(call, span.endNs);
-    const ended = { instance: this.instance, ...span, outcome, ...(isAnswered && { isAnswered }) };
+    const ended = {
+      instance: this.instance,
+      ...span,
+      outcome,
+      ...(isAnswered && { isAnswered }),
+      ...(outcome === "unserved" && message && { message }),
+    };
     if (mayBeExiting) this.#givenUp.push(ended);
     else this.#sink.addCall(ended);
   }

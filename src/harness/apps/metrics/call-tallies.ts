@@ -3,7 +3,14 @@ import { getOrAdd } from "../../../base/get-or-add.ts";
 import { Histogram } from "../../../base/histogram.ts";
 import { BUCKETS_MAX, Buckets } from "../../metrics/buckets.ts";
 import type { Span } from "../../metrics/intervals.ts";
-import { CALL_ERRORS, type CallBucket, type CallError, type LongestWait } from "../../model/app-samples.ts";
+import {
+  type AppSummary,
+  CALL_ERRORS,
+  type CallBucket,
+  type CallError,
+  type LongestWait,
+} from "../../model/app-samples.ts";
+import { WHOLE_RUN } from "../../model/metric.ts";
 import type { Wait } from "../model/calls.ts";
 import type { CallSink, EndedCall } from "./call-meter.ts";
 import type { AppIntervals } from "./intervals.ts";
@@ -19,6 +26,10 @@ const BUCKET_NS = 500e6;
 /** For each instance: the notable outages, the notably slow calls, and the periods of failures. */
 const PERIODS_MAX = 5000;
 const FAILURES_NS = 250e6;
+/** A store may word every error differently. This many messages are counted, and the commonest few are stored. */
+const MESSAGES_COUNTED_MAX = 1000;
+const MESSAGES_MAX = 3;
+const MESSAGE_MAX_CHARACTERS = 200;
 
 /** The failed calls of a period. */
 export interface Failures extends Span {
@@ -67,6 +78,7 @@ export class CallTallies implements CallSink {
   readonly #outages = new Map<string, Wait[]>();
   readonly #slowCalls = new Map<string, Span[]>();
   readonly #failures = new Map<string, Record<"began" | "ended", FailureLog>>();
+  readonly #unserved = new Map<string, number>();
 
   constructor(intervalsSoFar: () => AppIntervals) {
     this.#intervalsSoFar = intervalsSoFar;
@@ -107,6 +119,12 @@ export class CallTallies implements CallSink {
     return getOrAdd(this.#intervals, interval, () => new IntervalTally());
   }
 
+  /** The store's commonest messages for the calls that it could not serve. Like `in`, it must follow `count`. */
+  get unserved(): NonNullable<AppSummary["unserved"]> {
+    const ranked = [...this.#unserved].sort(([, a], [, b]) => b - a);
+    return ranked.slice(0, MESSAGES_MAX).map(([message, count]) => ({ message, count }));
+  }
+
   outagesOf(instance: string): readonly Wait[] {
     return this.#outages.get(instance) ?? [];
   }
@@ -134,12 +152,20 @@ export class CallTallies implements CallSink {
     });
   }
 
+  #countMessage(full: string): void {
+    const message = full.slice(0, MESSAGE_MAX_CHARACTERS);
+    const count = this.#unserved.get(message);
+    if (count !== undefined || this.#unserved.size < MESSAGES_COUNTED_MAX)
+      this.#unserved.set(message, (count ?? 0) + 1);
+  }
+
   #countCall(call: EndedCall, intervals: AppIntervals): void {
     const { instance, startNs, endNs, outcome } = call;
     const latencyNs = endNs - startNs;
     for (const name of intervals.ofCall(call)) {
       const tally = this.in(name);
       const own = tally.of(instance);
+      if (name === WHOLE_RUN && outcome === "unserved" && call.message) this.#countMessage(call.message);
       if (outcome === "ok") own.ok++;
       else if (outcome !== "unfinished") {
         own.errors++;

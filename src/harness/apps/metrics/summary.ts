@@ -13,6 +13,7 @@ import { type CallTallies, type Failures, type IntervalTally, longer, longest } 
 import { faultEffects } from "./holds.ts";
 import { unexplainedSilences } from "./idle.ts";
 import { AppIntervals, type RunSoFar } from "./intervals.ts";
+import { lateViewOf } from "./late-views.ts";
 import { lostLeasesNs, showsLeases } from "./leases.ts";
 import { lostHoldsOf } from "./locks.ts";
 import type { Silence } from "./silences.ts";
@@ -96,8 +97,11 @@ export function summarizeApp(
   });
   const [first, last] = [intervals.named[0], intervals.named.at(-1)];
   const buckets = first && last ? tallies.bucketsIn({ startNs: first.startNs, endNs: last.endNs }) : [];
+  const lateView = lateViewOf(instances, intervals, circumstances);
   return {
     app: app.name,
+    unserved: tallies.unserved,
+    ...(lateView && { lateView }),
     intervals: [...intervals.byName].map(([name, time]) => ({
       name,
       perSecond: (tallies.in(name).completed * 1e9) / lengthOf(time.spans),

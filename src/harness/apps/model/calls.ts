@@ -13,8 +13,18 @@ export type CallEnding = "answered" | "cancelled" | "unprocessed" | CallError;
  */
 export type CallRole = "call" | "login" | "probe" | "queued";
 
-/** Ends a call. It has no effect on one that has ended, as all do with their connection. */
-export type EndCall = (ending: CallEnding) => void;
+/** How a response has ended a call. */
+export interface CallStatus {
+  readonly ending: CallEnding;
+  /** That of the store's error. */
+  readonly message?: string;
+}
+
+/**
+ * Ends a call. It has no effect on one that has ended, as all do with their connection. `message` is that of the
+ * store's error.
+ */
+export type EndCall = (ending: CallEnding, message?: string) => void;
 
 /**
  * `handshake`: a gRPC client waits for the member's first frame, and holds its calls back until then. `grpc` and `http`

@@ -296,6 +296,8 @@ const application = z.object({
       lagsNs: numbers.optional(),
     }),
   ),
+  unserved: z.array(z.object({ message: text, count: number })).optional(),
+  lateView: z.object({ instance: text, fault: text, afterHealNs: number, lag: longestWait, interval: text }).optional(),
 });
 
 export const EPOCH_FACTS: Format<EpochFacts> = format(

@@ -413,7 +413,10 @@ test("what the fault implies and what a healthy failover shows are no symptoms",
 test("calls that wait for a lost leader long after its successor is known are stated", () => {
   const election = { events: [{ atNs: ns(11.9), kind: "leader", member: "n3", term: 3 }] } as const;
   const { lines, threshold, samples } = run((script) => script.call(10, 7, "timeout").call(25, 0.01), election);
-  deepEqual(lines(), ["calls: w-n1 had no successful call for 7.00 s during cut (w.cut.call-outage)"]);
+  deepEqual(lines(), [
+    "calls: w-n1 had no successful call for 7.00 s during cut (w.cut.call-outage); " +
+      "1 of 2 calls of w (50.0 %, counting retries; 50.0 % on w-n1) failed: it timed out (w.cut.call-errors)",
+  ]);
   match(threshold("cut.call-max < 8s"), /^met: 7.00 s/, "the store's timeout is a response");
   deepEqual(samples.applications[0].periods[0].failures, [{ startNs: ns(17), endNs: ns(17.25), count: 1 }]);
   const echoed = run((script) => script.call(10, 7, "timeout", { timeoutMs: 7000 }).call(25, 0.01));
@@ -461,7 +464,7 @@ slowTest("calls that are counted while the run goes on give the same metrics, an
 
 test("the result names who had a symptom, how large it was, the fault and the metric", () => {
   deepEqual(run(roundRobin).lines(), [
-    "calls: 60 of 200 calls of w (30.0 %, counting retries; 30.0 % on w-n1) failed during cut (w.cut.call-errors)",
+    "calls: 60 of 200 calls of w (30.0 %, counting retries; 30.0 % on w-n1) failed during cut: all timed out (w.cut.call-errors)",
   ]);
   deepEqual(run((script) => script.call(10.5, 19.6)).lines(), [
     "calls: w-n1 had no successful call for 19.6 s during cut (w.cut.call-outage)",
@@ -486,17 +489,54 @@ test("all symptoms of an application share one line, the gravest first", () => {
   deepEqual(run((script) => failingOn(script, 0), session()).lines(), [
     "leases: w-n1 lost 1 lease during cut despite keepalives (w.cut.lost-holds); " +
       "w-n1 had no successful call for 19.9 s (w.cut.call-outage); " +
-      "200 of 200 calls of w (100 %, counting retries; 100 % on w-n1) failed (w.cut.call-errors)",
+      "200 of 200 calls of w (100 %, counting retries; 100 % on w-n1) failed: all could not be served (w.cut.call-errors)",
   ]);
 });
 
-test("the line leaves out the errors of an instance that a fault has cut off", () => {
+test("errors get a line even if a fault or a failover explains them, with the commonest first", () => {
+  const message = "etcdserver: leader changed";
+  const twice = (script: CallScript) =>
+    script.every(1, 0.5, 60, (at) => script.call(at, 0.01, at > 10 && at < 12 ? "unserved" : "answered", { message }));
+  deepEqual(run(twice).lines(), [
+    'calls: 2 of 20 calls of w (10.0 %, counting retries; 10.0 % on w-n1) failed during cut: both got "etcdserver: leader changed" (w.cut.call-errors)',
+  ]);
   const injected = { members: ["w-n2"], consequence: {} };
   const { lines, value } = run((script) => roundRobin(failingOn(script, 1)), { injected });
   deepEqual(lines(), [
-    "calls: 60 of 200 calls of w-n1 (30.0 %, counting retries) failed during cut (w.cut.call-errors)",
+    "calls: 260 of 400 calls of w (65.0 %, counting retries; 100 % on w-n2) failed during cut: 200 could not be served, 60 timed out (w.cut.call-errors)",
   ]);
   equal(value("cut.call-errors"), 0.65);
+});
+
+test("the errors that no fault explains lead the line, which counts the others", () => {
+  const later = (script: CallScript) =>
+    failingOn(script, 0).every(0.2, 45, 46, (at) => script.call(at, 0.01, "disconnected").call(at + 0.1, 0.01));
+  match(
+    run(later, { injected: { members: ["w-n1"], consequence: {} } })
+      .lines()
+      .join(),
+    /5 of 10 calls of w .* failed after cut, and 200 more during cut: 200 could not be served, 5 lost the connection \(w.after-cut.call-errors\)$/,
+  );
+});
+
+test("a view that outlasts the heal by more than a failover gets a line, even in TCP's silence", () => {
+  const lagging = (until: number, events: readonly object[] = []) => {
+    const instances = new Map([["w-n2", { lags: [{ startNs: ns(10.2), endNs: ns(until) }], isComplete: true }]]);
+    const views = { changes: [{ startNs: 0, endNs: ns(60) }], instances };
+    const injected = { members: ["w-n2"], consequence: {} };
+    return run(() => undefined, { views, injected, healed: { silenceNs: ns(20) }, events });
+  };
+  deepEqual(lagging(42.4).lines(), [
+    "view: w-n2 still lagged behind the store 12.4 s after cut healed, by 32.2 s (w.after-cut.view-lag)",
+  ]);
+  equal(lagging(42.4).seconds("after-cut.view-lag"), 12.4);
+  deepEqual(lagging(34).lines(), []);
+  const further = (instance: string) => [
+    { atNs: ns(33), kind: "fault-injected", fault: "b", description: "", members: [instance], consequence: {} },
+    { atNs: ns(41), kind: "fault-healed", fault: "b" },
+  ];
+  deepEqual(lagging(42.4, further("w-n2")).lines(), []);
+  match(lagging(42.4, further("w-n1")).lines().join(), /still lagged/, "a fault on another instance");
 });
 
 test("a delay cuts an instance off only if a round trip takes an election timeout", () => {

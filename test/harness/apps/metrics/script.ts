@@ -44,14 +44,14 @@ export class CallScript {
     start: number,
     length: number,
     ending: CallEnding | null = "answered",
-    { instance = 0, timeoutMs = null, role = "call" } = {},
+    { instance = 0, timeoutMs = null, message = undefined, role = "call" } = {},
   ) {
     let end: EndCall;
     const begin = (_: CallMeter, connection: ConnectionObserver): void => {
       end = connection.beginCall(timeoutMs, role);
     };
     this.at(start, begin, instance);
-    return ending === null ? this : this.at(start + length, () => end(ending));
+    return ending === null ? this : this.at(start + length, () => end(ending, message));
   }
 
   /** Calls `add` with each time from `from` on, and before `to`. */

@@ -63,6 +63,24 @@ test("a call above the last stream of a GOAWAY is neither a success nor an error
   assert.deepEqual(outcomes, ["disconnected", "disconnected"]);
 });
 
+test("a call that the store could not serve has the store's message, in gRPC and in JSON", () => {
+  const messages: string[] = [];
+  const sink = { addCall: ({ message }) => messages.push(message), addOutage: () => undefined };
+  const meter = new CallMeter("w-n1", () => 0, sink);
+  const message = "etcdserver: leader changed";
+  const text = (value: string): Buffer => Buffer.concat([Buffer.of(value.length), Buffer.from(value)]);
+  const field = (name: string, value: string): Buffer => Buffer.concat([Buffer.of(0), text(name), text(value)]);
+  const trailers = Buffer.concat([field("grpc-status", "14"), field("grpc-message", message)]);
+  const grpc = new Tap(() => undefined, meter.connect("n1"));
+  grpc.read("request", Buffer.concat([PREFACE, call(1, "KV/Range")]));
+  grpc.read("response", frame(FrameType.HEADERS, Flag.END_HEADERS | Flag.END_STREAM, 1, trailers));
+  const json = new Tap(() => undefined, meter.connect("n1"));
+  const body = JSON.stringify({ code: 14, message });
+  json.read("request", Buffer.from("POST /v3/kv/range HTTP/1.1\r\nContent-Length: 2\r\n\r\n{}"));
+  json.read("response", Buffer.from(`HTTP/1.1 503 Unavailable\r\nContent-Length: ${body.length}\r\n\r\n${body}`));
+  assert.deepEqual(messages, [message, message]);
+});
+
 test("in gRPC, only a response that shows a change counts as a write", () => {
   const { tap, seen, respond } = tapped();
   const calls = ["KV/Txn", "KV/DeleteRange", "KV/Range", "KV/Txn", "KV/Put"].map((name, i) => call(2 * i + 1, name));

@@ -1,7 +1,7 @@
 /** Decides from the status of a response whether the store has answered a call, or could not serve it. */
 import { StatusCode } from "../../../../grpc/status.ts";
 import { classifyError, type ErrorClass, ETCD_MESSAGES } from "../../../model/etcd-errors.ts";
-import type { CallEnding } from "../../model/calls.ts";
+import type { CallEnding, CallStatus } from "../../model/calls.ts";
 
 const UNSERVED_CLASSES: readonly ErrorClass[] = [
   "backpressure",
@@ -44,14 +44,15 @@ export function endingOfHttpStatus(status: number): CallEnding {
   return status === 429 || (status >= 500 && status !== 501) ? "unserved" : "answered";
 }
 
-/** The ending that an error object of the JSON gateway states, also in a stream. Null for any other text. */
-export function endingOfJsonError(text: string): CallEnding | null {
+/** The status that an error object of the JSON gateway states, also in a stream. Null for any other text. */
+export function statusOfJsonError(text: string): CallStatus | null {
   try {
     const body = JSON.parse(text);
     // Up to etcd 3.5, an error in a stream has `grpc_code`.
     const { code, grpc_code: streamCode, message, error } = typeof body.error === "object" ? body.error : body;
     const status: unknown = code ?? streamCode;
-    return typeof status === "number" ? endingOfStatus(status, String(message ?? error)) : null;
+    const stated = String(message ?? error ?? "");
+    return typeof status === "number" ? { ending: endingOfStatus(status, stated), message: stated } : null;
   } catch {
     return null;
   }

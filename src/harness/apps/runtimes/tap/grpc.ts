@@ -6,7 +6,7 @@ import { HeaderBlocks } from "../../../../grpc/header-blocks.ts";
 import { MessageReader } from "../../../../grpc/messages.ts";
 import { decodeMessage } from "../../../../grpc/status.ts";
 import { parseTimeout } from "../../../../grpc/timeout.ts";
-import type { CallEnding, ConnectionObserver } from "../../model/calls.ts";
+import type { CallEnding, CallStatus, ConnectionObserver } from "../../model/calls.ts";
 import type { TrafficListener } from "../../model/traffic-events.ts";
 import { MESSAGE_MAX_BYTES, openCall, PENDING_MAX } from "./calls.ts";
 import { endingOfStatus } from "./endings.ts";
@@ -31,8 +31,8 @@ export class GrpcTap {
   /** The highest stream that the member will process. A GOAWAY lowers it. */
   #lastId = STREAM_ID_MAX;
   readonly #blocks = new HeaderBlocks(requestHeadOf, { block: (id, _, head) => this.#open(id, head) });
-  readonly #responseBlocks = new HeaderBlocks(endingOf, {
-    block: (id, isLast, ending) => isLast && this.#end(id, ending),
+  readonly #responseBlocks = new HeaderBlocks(statusOf, {
+    block: (id, isLast, { ending, message }) => isLast && this.#end(id, ending, message),
   });
   readonly #requests = new FrameParser(FRAME_MAX_BYTES, {
     frame: (type, flags, id, bytes, start, end) => {
@@ -106,10 +106,10 @@ export class GrpcTap {
     stream[direction].push(data, 0, data.length, { message: (bytes) => read((codec) => codec.decode(bytes)) });
   }
 
-  #end(id: number, ending: CallEnding): void {
+  #end(id: number, ending: CallEnding, message?: string): void {
     const { call } = this.#streams.get(id) ?? {};
     this.#streams.delete(id);
-    call?.settle?.(ending);
+    call?.settle?.(ending, message);
     call?.end?.();
   }
 }
@@ -122,10 +122,11 @@ function requestHeadOf(fields: readonly string[]): RequestHead {
 }
 
 /** What a response's headers mean if they are its last. */
-function endingOf(fields: readonly string[]): CallEnding {
+function statusOf(fields: readonly string[]): CallStatus {
   const status = fieldOf(fields, "grpc-status");
-  if (status === undefined) return "unserved";
-  return endingOfStatus(Number(status), decodeMessage(fieldOf(fields, "grpc-message") ?? ""));
+  if (status === undefined) return { ending: "unserved" };
+  const message = decodeMessage(fieldOf(fields, "grpc-message") ?? "");
+  return { ending: endingOfStatus(Number(status), message), message };
 }
 
 /** `fields` has names and values in turn. */

@@ -2,10 +2,10 @@
 import { methodAt } from "../../../../proto/gateway-paths.ts";
 import { fromJson } from "../../../../proto/json.ts";
 import { JsonError } from "../../../../proto/json-scanner.ts";
-import type { CallEnding, ConnectionObserver } from "../../model/calls.ts";
+import type { CallStatus, ConnectionObserver } from "../../model/calls.ts";
 import type { TrafficListener } from "../../model/traffic-events.ts";
 import { type Call, MESSAGE_MAX_BYTES, openCall, PENDING_MAX } from "./calls.ts";
-import { endingOfHttpStatus, endingOfJsonError } from "./endings.ts";
+import { endingOfHttpStatus, statusOfJsonError } from "./endings.ts";
 import { Http1Splitter } from "./http1.ts";
 import { type MeasuredCall, measured } from "./measured.ts";
 
@@ -24,7 +24,7 @@ export class JsonTap {
   readonly #pending: Exchange[] = [];
   #responding: MeasuredCall | null = null;
   /** What the response has said so far. */
-  #ending: CallEnding = "answered";
+  #status: CallStatus = { ending: "answered" };
   #requestBody: ObjectSplitter | undefined;
   #responseBody: ObjectSplitter | undefined;
   readonly #requests = new Http1Splitter("request", {
@@ -35,7 +35,7 @@ export class JsonTap {
   readonly #responses = new Http1Splitter("response", {
     begin: (line) => this.#beginResponse(line),
     body: (text) => this.#responseBody?.push(text),
-    end: () => this.#endResponse(this.#ending),
+    end: () => this.#endResponse(this.#status),
   });
 
   constructor(emit: TrafficListener, observer: ConnectionObserver) {
@@ -53,7 +53,7 @@ export class JsonTap {
   }
 
   close(): void {
-    this.#endResponse("disconnected");
+    this.#endResponse({ ending: "disconnected" });
     for (const { call } of this.#pending.splice(0)) call?.end?.();
   }
 
@@ -78,22 +78,22 @@ export class JsonTap {
     if (exchange === undefined || Number.isNaN(status) || status === 101) throw new Error("not an HTTP response");
     const { call, isHead, isStream } = exchange;
     this.#responding = call;
-    this.#ending = endingOfHttpStatus(status);
+    this.#status = { ending: endingOfHttpStatus(status) };
     if (status < 300) {
       call?.succeeded?.();
       this.#responseBody = this.#bodyFor(call?.response, isStream);
     } else if (call?.settle !== undefined) this.#responseBody = new ObjectSplitter((object) => this.#readError(object));
     // In HTTP/1.0, a complete response may end only with its connection, which would count as an error.
-    if (line.startsWith("HTTP/1.0") && !isStream) call?.settle?.(this.#ending);
+    if (line.startsWith("HTTP/1.0") && !isStream) call?.settle?.(this.#status.ending);
     return !isHead && status !== 204 && status !== 304;
   }
 
   #readError(object: string): void {
-    this.#ending = endingOfJsonError(object) ?? this.#ending;
+    this.#status = statusOfJsonError(object) ?? this.#status;
   }
 
-  #endResponse(ending: CallEnding): void {
-    this.#responding?.settle?.(ending);
+  #endResponse({ ending, message }: CallStatus): void {
+    this.#responding?.settle?.(ending, message);
     this.#responding?.end?.();
     this.#responding = null;
     this.#responseBody = undefined;

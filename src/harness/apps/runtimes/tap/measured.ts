@@ -52,7 +52,7 @@ function memberList(timeoutMs: number | null, resemblesProbe: boolean, observer:
       const isCall = decode(MemberListRequest).linearizable && !resemblesProbe;
       end ??= observer.beginCall(timeoutMs, isCall ? "call" : "probe");
     },
-    settle: (ending) => end?.(ending),
+    settle: (ending, message) => end?.(ending, message),
   };
 }
 
@@ -70,8 +70,8 @@ function keepalives(call: Call | null, timeoutMs: number | null, observer: Conne
       waiting.shift()?.("answered");
       call?.response?.(decode);
     },
-    settle(ending) {
-      for (const end of waiting.splice(0)) end(ending);
+    settle(ending, message) {
+      for (const end of waiting.splice(0)) end(ending, message);
     },
   };
 }

@@ -4,9 +4,10 @@ import { assert } from "../../../../base/assert.ts";
 import { sum } from "../../../../base/sum.ts";
 import type { AppMeasureName } from "../../../metrics/app-measures.ts";
 import type { AppSummary, InstanceSummary, LongestWait, Symptom } from "../../../model/app-samples.ts";
-import { formatCount, formatDuration, formatShare, plural } from "../../../model/format.ts";
-import { joinMetricName } from "../../../model/metric.ts";
+import { formatDuration, plural } from "../../../model/format.ts";
+import { joinMetricName, WHOLE_RUN } from "../../../model/metric.ts";
 import type { NamedIntervalSummary, Samples } from "../../../model/samples.ts";
+import { callErrorsImpact } from "./call-errors.ts";
 import { nameForThresholds, sinceText, whenText } from "./context.ts";
 import type { Impact } from "./impact.ts";
 
@@ -32,8 +33,10 @@ interface Kind {
   readonly text: (found: Case) => string;
 }
 
-const KINDS: Readonly<Record<Symptom, Kind>> = {
-  errors: { label: "calls", measure: "call-errors", sizeOf: ({ errors }) => errors, text: errorsText },
+/** The errors have a statement of their own, which they get whether or not they are a symptom. */
+type StatedSymptom = Exclude<Symptom, "errors">;
+
+const KINDS: Readonly<Record<StatedSymptom, Kind>> = {
   outage: {
     label: "calls",
     measure: "call-outage",
@@ -80,25 +83,39 @@ const KINDS: Readonly<Record<Symptom, Kind>> = {
 /** One line for each application, with the worst interval of each symptom. The gravest symptom comes first. */
 export function applicationImpacts(samples: Samples): readonly Impact[] {
   return (samples.applications ?? []).flatMap((summary) => {
-    const firstOf = (...symptoms: Symptom[]) =>
+    const firstOf = (...symptoms: StatedSymptom[]) =>
       symptoms
         .map((symptom) => ({ symptom, cases: casesOf(symptom, summary, samples) }))
         .find(({ cases }) => cases.length > 0);
-    const errors = firstOf("errors");
+    const hasErrors = summary.intervals.some(({ instances }) =>
+      instances.some((one) => one.symptoms?.includes("errors")),
+    );
     const slow = firstOf("slow");
     // The calls of an outage were slow too, and so were those that failed at an ordinary deadline.
-    const isSlowNews = errors === undefined || (slow?.cases[0]?.affected[0].slowestNs ?? 0) > DEADLINE_USUAL_MAX_NS;
+    const isSlowNews = !hasErrors || (slow?.cases[0]?.affected[0].slowestNs ?? 0) > DEADLINE_USUAL_MAX_NS;
     const wait = firstOf("outage", "unconnected") ?? (isSlowNews ? slow : undefined);
-    const found = [firstOf("lost-hold", "lost-lease"), firstOf("lag"), wait, firstOf("silence"), errors].flatMap(
-      (one) => one ?? [],
+    const lag = firstOf("lag");
+    const found = [firstOf("lost-hold", "lost-lease"), lag, wait, firstOf("silence")].flatMap((one) => one ?? []);
+    const stated = found.map(({ symptom, cases }, i) => impactOf(symptom, cases, found[i - 1]?.cases[0]));
+    const late = lateViewImpacts(summary, samples, lag !== undefined);
+    const errors = callErrorsImpact(
+      summary,
+      samples,
+      late.length > 0 ? undefined : found.at(-1)?.cases[0]?.interval.name,
     );
-    const [first, ...also] = found.map(({ symptom, cases }, i) => impactOf(symptom, cases, found[i - 1]?.cases[0]));
+    const ofCalls = stated.filter(({ label }) => label === "calls");
+    const [first, ...also] = [
+      ...stated.filter((one) => !ofCalls.includes(one)),
+      ...late,
+      ...ofCalls,
+      errors ?? [],
+    ].flat();
     return first === undefined ? [] : { ...first, ...(also.length > 0 && { also }) };
   });
 }
 
 /** The intervals in which any instance had the symptom, the worst first. */
-function casesOf(symptom: Symptom, { app, intervals }: AppSummary, samples: Samples): readonly Case[] {
+function casesOf(symptom: StatedSymptom, { app, intervals }: AppSummary, samples: Samples): readonly Case[] {
   const { sizeOf } = KINDS[symptom];
   const cases = (samples.stretches ?? []).flatMap((interval): Case[] => {
     // The check `app-view` has a warning or a finding for a lag outside faults.
@@ -113,12 +130,12 @@ function casesOf(symptom: Symptom, { app, intervals }: AppSummary, samples: Samp
 }
 
 /** `previous` is the case that precedes it in the line. */
-function impactOf(symptom: Symptom, [worst, ...others]: readonly Case[], previous: Case | undefined): Impact {
+function impactOf(symptom: StatedSymptom, [worst, ...others]: readonly Case[], previous: Case | undefined): Impact {
   assert(worst !== undefined, "a symptom that is stated has a case", { symptom });
   const { label, measure, text } = KINDS[symptom];
   const { app, interval } = worst;
   // A wait that outlasts its fault is also in the next interval, which is no further case.
-  const [next, ...rest] = measure === "lost-holds" || symptom === "errors" ? others : [];
+  const [next, ...rest] = measure === "lost-holds" ? others : [];
   const elsewhere = next && (rest.length === 0 ? whenOf(next) : ` in ${others.length} other intervals`);
   const isNamed = previous?.interval === interval && next === undefined;
   return {
@@ -132,17 +149,23 @@ function whenOf({ isNamed, interval, samples }: Case): string {
   return isNamed ? "" : whenText(interval.name, samples);
 }
 
-function errorsText(found: Case): string {
-  const { app, all, affected } = found;
-  // The errors of an instance that a fault has cut off are no news, although the metric has them.
-  const counted = all.filter((instance) => !instance.isDisabled || affected.includes(instance));
-  const errors = sum(counted.map((instance) => instance.errors));
-  const calls = errors + sum(counted.map(({ ok }) => ok));
-  const who = counted.length < all.length ? whoText({ ...found, affected: counted }) : app;
-  const [worst] = affected;
-  // The share of all instances hides one that fails alone.
-  const own = counted.length > 1 ? `; ${formatShare(worst.errors, worst.errors + worst.ok)} on ${worst.instance}` : "";
-  return `${formatCount(errors)} of ${plural(calls, "call")} of ${who} (${formatShare(errors, calls)}, counting retries${own}) failed${whenOf(found)}`;
+/** `isLagStated`: the line already has the length of a lag. */
+function lateViewImpacts({ app, lateView }: AppSummary, samples: Samples, isLagStated: boolean): readonly Impact[] {
+  if (lateView === undefined) return [];
+  const { instance, fault, afterHealNs, lag } = lateView;
+  const interval = samples.stretches?.find(({ name }) => name === lateView.interval);
+  const whole = isLagStated ? "" : `, by ${formatDuration(lag.ns)}${lag.isUnended ? ", until the run ended" : ""}`;
+  return [
+    {
+      label: "view",
+      text: `${instance} still lagged behind the store ${formatDuration(afterHealNs)} after ${fault} healed${whole}`,
+      metric: joinMetricName({
+        what: app,
+        where: interval ? nameForThresholds(interval) : WHOLE_RUN,
+        measure: "view-lag",
+      }),
+    },
+  ];
 }
 
 function lossText(found: Case): string {
