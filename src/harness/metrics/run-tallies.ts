@@ -38,6 +38,8 @@ export interface SamplesSettings {
   readonly placesOf?: (member: string) => readonly string[];
   /** The members that serve clients at the start. Without them, no fault has sides. */
   readonly members?: readonly string[];
+  /** The longest round trip that the plan puts between two sites. Default: 0. */
+  readonly siteRttMs?: number;
   /** The number of the plan's own watchers, whose ids precede those of workloads. Default: 0. */
   readonly watcherCount?: number;
   /** The members whose first watcher is owed every event, in the order of the watchers' numbers. Default: none. */

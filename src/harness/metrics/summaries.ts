@@ -210,8 +210,12 @@ class Summarizer {
       disabled: this.#disabled,
       failoverNs: longestFailoverNs(electionTimeoutNs),
     };
-    const rttsMs = (environment.roundTrips ?? []).map((one) => Math.max(one.requestedMs, one.measuredMs ?? 0));
-    const slowMember = slowMemberOf({ ...run, summaries, siteRttNs: Math.max(0, ...rttsMs) * 1e6 });
+    const rttsMs = (environment.roundTrips ?? []).map(({ measuredMs }) => measuredMs ?? 0);
+    const slowMember = slowMemberOf({
+      ...run,
+      summaries,
+      siteRttNs: Math.max(settings.siteRttMs ?? 0, ...rttsMs) * 1e6,
+    });
     const writeOutageIn = (span: Span): Span | null => this.#acknowledged.outage("writes", [span], loaded);
     return {
       stalls: stallsOf({ ...run, places: named.places, periods, timeline }),

@@ -445,11 +445,12 @@ slowTest("the terminal does not repeat that the hit member was the slowest", () 
 
 slowTest("but it names a hit member that is slow outside the faults too", () => {
   const { samples } = simulate({
-    serve: ({ member, dueNs }) => dueNs + (member === "n2" ? 50 : 1) * MS,
+    // Ten times as slow, it would get the line `slow` instead.
+    serve: ({ member, dueNs }) => dueNs + (member === "n2" ? 50 : 8) * MS,
     load: { unsent: 0 },
   });
   const text = JSON.stringify(summarySections(samples, verdictOf({})));
-  assert.match(text, /"worst","The median put latency through west was 50.\d ms outside faults, against 1.00 ms/);
+  assert.match(text, /"worst","The median put latency through west was 50.\d ms outside faults, against 8.0\d ms/);
 });
 
 test("a lower bound has its own doubt", () => {

@@ -130,7 +130,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   suite: { conclude: await suiteWith({}), forgives: [] },
   "suite, in one of three search runs": {
     conclude: await suiteWith({ part: "search", seeds: [1, 2, 3] }),
-    forgives: UNLUCKY,
+    forgives: [...UNLUCKY, "outside-kill"],
   },
   "suite, in one of two search runs": { conclude: await suiteWith({ part: "search", seeds: [1, 2] }), forgives: [] },
   "suite, on a noisy node": { conclude: await suiteWith({ isNoisy: true }), forgives: ["threshold", "regression"] },

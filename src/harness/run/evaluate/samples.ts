@@ -29,6 +29,7 @@ import type { Environment, Samples } from "../../model/samples.ts";
 import type { ServerSamples } from "../../model/server.ts";
 import { isContention } from "../../model/starvation.ts";
 import { traitsField, traitsOf } from "../../model/store-traits.ts";
+import { longestRttMs } from "../../model/topology.ts";
 import { settingsOf } from "../../plan/workloads.ts";
 import type { Registry } from "../../registry.ts";
 import type { Journal } from "../journal.ts";
@@ -104,6 +105,7 @@ export function samplesSettingsOf(plan: Plan): SamplesSettings {
     phases: plan.phases,
     keysPerRange: keysPerRange(plan.keys),
     members: plannedMembers(plan),
+    siteRttMs: longestRttMs(plan.topology),
     watcherCount: plan.clients.watchersPerMember * plan.members,
     watchedMembers: hasCompleteWatchers(plan) ? plannedMembers(plan) : [],
     placesOf: (member) => placesOf(plan, member),
