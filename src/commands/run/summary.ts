@@ -3,7 +3,7 @@
 import { sum } from "../../base/sum.ts";
 import { formatDuration, formatShare, NO_VALUE } from "../../harness/model/format.ts";
 import { OPERATIONS } from "../../harness/model/operations.ts";
-import type { CapacitySummary, Samples } from "../../harness/model/samples.ts";
+import { type CapacitySummary, hasSeveralHeals, type Samples } from "../../harness/model/samples.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
 import type { Fact, ResultSection, TextBlock } from "../../harness/report/document/result.ts";
 import { isBroken } from "../../harness/report/run/caveats.ts";
@@ -113,7 +113,10 @@ function faultFacts(samples: Samples): readonly Fact[] {
   const more = names.length > FAULT_NAMES_MAX ? ` and ${names.length - FAULT_NAMES_MAX} more` : "";
   // The recovery is that of faultline's own requests, and an application may take much longer.
   const recovered = samples.applications?.length ? "the store recovered" : "recovered";
-  const notes = [samples.recoveryFrom && "at worst", samples.unrecovered && `without ${samples.unrecovered}`];
+  const notes = [
+    samples.recoveryFrom && hasSeveralHeals(samples) && "at worst",
+    samples.unrecovered && `without ${samples.unrecovered}`,
+  ];
   const note = notes.flatMap((text) => (text ? `, ${text}` : [])).join("");
   const parts = [
     names.slice(0, FAULT_NAMES_MAX).join(", ") + more,

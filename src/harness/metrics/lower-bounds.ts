@@ -3,7 +3,7 @@
 import { sum } from "../../base/sum.ts";
 import { formatDuration, plural } from "../model/format.ts";
 import { percentileOf } from "../model/metric.ts";
-import type { Samples } from "../model/samples.ts";
+import { lacksEarlierHeals, type Samples } from "../model/samples.ts";
 import type { UpperLimit } from "./measure.ts";
 import type { Scope } from "./scopes.ts";
 
@@ -48,14 +48,16 @@ export function outageText({ what, outage }: Scope, threshold?: UpperLimit): str
   return `an idle gap of ${formatDuration(outage.idleNs)} between ${requests} could hide a longer one`;
 }
 
-export function catchUpText({ run: { catchUp, lacksEarlierHeals } }: Scope): string | null {
+export function catchUpText({ run }: Scope): string | null {
+  const { catchUp } = run;
   if (catchUp?.stillBehind !== undefined) return `${catchUp.stillBehind} was still behind when the load ended`;
-  return lacksEarlierHeals ? "that run left out all time in which any fault was active" : null;
+  return lacksEarlierHeals(run) ? "that run left out all time in which any fault was active" : null;
 }
 
-export function recoveryText({ run: { unrecovered, lacksEarlierHeals } }: Scope): string | null {
+export function recoveryText({ run }: Scope): string | null {
+  const { unrecovered } = run;
   if (unrecovered !== undefined) return `${unrecovered} never came back`;
-  return lacksEarlierHeals ? "that run measured only the recovery from its last heal" : null;
+  return lacksEarlierHeals(run) ? "that run measured only the recovery from its last heal" : null;
 }
 
 /** The largest value of any member leaves out a member that reported none. */

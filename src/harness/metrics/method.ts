@@ -3,7 +3,7 @@
 import { seriesOriginOf } from "../model/build.ts";
 import { splitMetricName } from "../model/metric.ts";
 import { occurrencesOf, type Phase, type Plan, type PlannedFault } from "../model/plan.ts";
-import type { Samples } from "../model/samples.ts";
+import { lacksEarlierHeals, type Samples } from "../model/samples.ts";
 import type { SuiteMetric } from "../model/suite-run.ts";
 import { isWorkloadSubject } from "../model/timings.ts";
 import { scheduledTime } from "./intervals.ts";
@@ -44,7 +44,7 @@ export function isMeasuredAlike(metric: string, a: MeasuredRun, b: MeasuredRun):
   const second = b.samples.environment;
   const runs = [a, b];
   if (first.path !== second.path && runs.some(({ plan }) => dependsOnPath(metric, plan))) return false;
-  if (countsFromHeals(metric) && a.samples.lacksEarlierHeals !== b.samples.lacksEarlierHeals) return false;
+  if (countsFromHeals(metric) && lacksEarlierHeals(a.samples) !== lacksEarlierHeals(b.samples)) return false;
   return first.latencyRevision === second.latencyRevision || !runs.some((run) => isOpenLoopLatency(metric, run));
 }
 

@@ -26,6 +26,8 @@ const FAILURES_APART_NS = 1e6;
  */
 const UNENDED_FAILURES = 8;
 const UNENDED_MIN_NS = 250e6;
+/** More than enough waits to add up to a long one. */
+const WAITS_KEPT = 16;
 
 /** The time between two successes. It is idle, and no outage, if no request failed, was dropped or waited long. */
 interface Gap extends Span {
@@ -280,6 +282,8 @@ class Gaps {
   #nextNs: number | undefined;
   /** Whether a settled failure has ended since `#lastNs`. */
   #hasFailedSince = false;
+  /** The waits since then. On a side, the success that ends a wait may count on the other side. */
+  #waitsSince: readonly Span[] = [];
   #isLastIdle = true;
 
   add(
@@ -292,7 +296,7 @@ class Gaps {
     const earlier = [...this.#longest.values()].sort((a, b) => a.startNs - b.startNs);
     this.#longest.clear();
     for (const gap of earlier) this.#keep(gap, division);
-    const waiting = new SpanSet(waits);
+    const waiting = new SpanSet([...this.#waitsSince, ...waits]);
     const failing = new SpanSet(failures);
     const isIdleBetween = (startNs: number, endNs: number): boolean => {
       if (this.#hasFailedSince || failing.touches(startNs, endNs)) return false;
@@ -318,6 +322,7 @@ class Gaps {
     }
     this.#nextNs = sortedInstants[count];
     this.#hasFailedSince ||= failures.some(({ endNs }) => endNs >= this.#lastNs && endNs <= untilNs);
+    this.#waitsSince = waiting.partsIn({ startNs: this.#lastNs, endNs: untilNs }).slice(-WAITS_KEPT);
     this.#isLastIdle = isIdleBetween(this.#lastNs, this.#nextNs ?? Infinity);
   }
 

@@ -72,7 +72,7 @@ export class Recovery {
     const unrecovered = events.filter(isLoss).find(({ member }) => this.#isMissing(member, probe.members))?.member;
     return {
       recoveryNs: ns,
-      ...(hasSeveralHeals(events) && { recoveryFrom: fault }),
+      recoveryFrom: fault,
       ...(unrecovered !== undefined && { unrecovered }),
     };
   }
@@ -90,10 +90,6 @@ export class Recovery {
     const ofMember = getOrAdd(this.#shapes, member, () => new Map());
     return getOrAdd(ofMember, shapeLabel({ workload, shape }), () => new ShapeRecovery(member, workload === MIX));
   }
-}
-
-export function hasSeveralHeals(events: readonly RunEvent[]): boolean {
-  return events.filter(({ kind }) => kind === "fault-healed").length > 1;
 }
 
 function isLoss(event: RunEvent): event is Extract<RunEvent, { kind: "member-exited" | "member-refused" }> {

@@ -1,7 +1,7 @@
 /** Tells a request that waited out a gap between two successes from one that merely ended it. */
 
-/** No shorter wait is long. */
-export const LONG_WAIT_MIN_NS = 10e6;
+/** No shorter wait is long, because a healthy store on a busy host has such latencies. */
+export const LONG_WAIT_MIN_NS = 100e6;
 /** A wait of this length is long in any gap. Sparse requests leave gaps that are far longer than an election. */
 const LONG_WAIT_MAX_NS = 500e6;
 

@@ -498,15 +498,10 @@ export interface Samples extends Episodes {
   readonly account?: readonly ShapeTotal[];
   /** The longest time from a heal until every shape of request succeeded again. Absent if that was not shown. */
   readonly recoveryNs?: number;
-  /** The fault with whose heal that time began. Absent if the run had only one heal, and up to 0.9.0. */
+  /** The fault with whose heal that time began. Absent up to 0.9.0, when it was always the last. */
   readonly recoveryFrom?: string;
   /** A member that never came back, so that `recoveryNs` covers only the others. */
   readonly unrecovered?: string;
-  /**
-   * Set, as a run is read, if it had several heals but measured recovery and catch-up only without any fault, as up to
-   * 0.9.0.
-   */
-  readonly lacksEarlierHeals?: true;
   /** The latency that the worst lasting slowdown after the faults adds, or 0. Absent if it was not measured. */
   readonly degradationNs?: number;
   /** How many of the run's `elections` no fault explains. */
@@ -523,4 +518,15 @@ export interface Samples extends Episodes {
   readonly applications?: readonly AppSummary[];
   /** The failovers of each application that had any. */
   readonly failovers?: readonly { readonly app: string; readonly count: number; readonly maxNs: number }[];
+}
+
+/** Whether the measured phases had several faults, or one that repeats. */
+export function hasSeveralHeals({ stretches = [] }: Samples): boolean {
+  const faulted = stretches.filter(({ faults }) => faults.length > 0);
+  return new Set(faulted.flatMap(({ faults }) => faults)).size > 1 || faulted.some(({ occurrences }) => occurrences);
+}
+
+/** Whether the run had several heals, but measured its recovery and its catch-up only while no fault was active. */
+export function lacksEarlierHeals(samples: Samples): boolean {
+  return samples.recoveryNs !== undefined && samples.recoveryFrom === undefined && hasSeveralHeals(samples);
 }

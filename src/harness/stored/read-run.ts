@@ -7,7 +7,7 @@ import type { Samples } from "../model/samples.ts";
 import type { StoredRun } from "../model/stored-run.ts";
 import { readEvents, readPlan, readSamples } from "./run-files.ts";
 import { withFaultEffects } from "./upgrade/causes.ts";
-import { remeasure, withAssumedStalls, withRecoveryScope } from "./upgrade/evaluation.ts";
+import { remeasure, withAssumedStalls } from "./upgrade/evaluation.ts";
 import { intervalsOf, scopeOf } from "./upgrade/intervals.ts";
 import { timelinesOf } from "./upgrade/timeline.ts";
 
@@ -15,7 +15,7 @@ import { timelinesOf } from "./upgrade/timeline.ts";
 export function readRun(folder: string): StoredRun {
   const plan = readPlan(folder);
   const events = withFaultEffects(readEvents(folder), plan.faults);
-  const samples = withRecoveryScope(readSamples(folder), events);
+  const samples = readSamples(folder);
   const intervals = intervalsOf(samples, events);
   return {
     plan,

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isMeasuredAlike } from "../../../src/harness/metrics/method.ts";
 import { DELAY, FLOOR } from "../../../src/harness/model/consequence.ts";
-import { withRecoveryScope } from "../../../src/harness/stored/upgrade/evaluation.ts";
 import { serviceLevelsOf } from "../../../src/harness/suite/previous/service-levels.ts";
 import { END, fault, judged, leader, MEMBERS, S, type Script, scripted } from "./scripted-run.ts";
 
@@ -68,9 +67,9 @@ test("the time between sparse requests is no recovery", () => {
 test("a stored run that measured only its last heal meets no limit, and is not compared with a later one", () => {
   const events = [...fault("a", 2, 5, out("n3")), ...fault("b", 15, 18, out("n2"))];
   const today = scripted({ events });
-  const earlier = withRecoveryScope({ ...today, recoveryFrom: undefined }, events);
+  const earlier = { ...today, recoveryFrom: undefined };
   assert.match(judged(earlier, "request.run.recovery", 1), /^inconclusive .* only the recovery from its last heal/);
-  assert.equal(withRecoveryScope(today, events), today);
+  assert.equal(judged(today, "request.run.recovery", 1), "met 0.0");
   const plan = { phases: [] };
   assert.equal(isMeasuredAlike("request.run.recovery", { plan, samples: earlier }, { plan, samples: today }), false);
 });

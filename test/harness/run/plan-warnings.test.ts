@@ -138,9 +138,9 @@ test("a reversed comparison and a limit in minutes get a warning, unless they ma
   const on = (...texts: string[]) => said(`thresholds=${JSON.stringify(texts)}`);
   assert.match(await on("put.run.p50 > 100ms"), /did you mean put.run.p50 < 100ms\?$/);
   assert.match(await on("put.run.throughput <= 10/s"), /did you mean put.run.throughput >= 10\/s\?$/);
-  for (const metric of ["put.run.p50", "watch.run.max", "put.run.outage", "request.run.cpu"])
+  for (const metric of ["put.run.p50", "watch.run.max", "put@n1.run.outage", "request.run.cpu"])
     assert.match(await on(`${metric} < 100m`), /in minutes: did you mean 100ms\?$/);
   assert.match(await on("put.run.p50 < 100s"), /check its unit$/);
-  assert.equal(await on("put.run.p50 > 10ms", "put.run.p50 < 20ms", "put.run.outage < 2m", "put.run.max < 10s"), "");
+  assert.equal(await on("put.run.p50 > 10ms", "put.run.p50 < 20ms", "put@n1.run.outage < 2m", "put.run.max < 10s"), "");
   assert.equal(await on("cluster.run.elections > 0", "put@hit.run.errors > 50%", "put.run.throughput > 1/s"), "");
 });

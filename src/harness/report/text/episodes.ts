@@ -2,7 +2,7 @@
 
 import { formatCount, formatDuration } from "../../model/format.ts";
 import { WHOLE_RUN } from "../../model/metric.ts";
-import type { Samples } from "../../model/samples.ts";
+import { hasSeveralHeals, type Samples } from "../../model/samples.ts";
 
 interface EpisodeValue {
   /** At most 8 characters, as in the terminal's other lines. */
@@ -50,6 +50,7 @@ function durationOf(ns: number, isLowerBound = false): Pick<EpisodeValue, "value
 }
 
 /** The heal from which a run's recovery counts. */
-export function healText({ recoveryFrom }: Samples): string {
-  return recoveryFrom === undefined ? "the last heal" : `the heal of ${recoveryFrom}`;
+export function healText(samples: Samples): string {
+  const { recoveryFrom } = samples;
+  return recoveryFrom !== undefined && hasSeveralHeals(samples) ? `the heal of ${recoveryFrom}` : "the last heal";
 }

@@ -12,8 +12,6 @@ import { KILLED } from "../../model/doubts.ts";
 import type { EpochFacts, StoredEpochResult } from "../../model/epochs.ts";
 import { formatCount, plural } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
-import type { Plan } from "../../model/plan.ts";
-import type { Samples } from "../../model/samples.ts";
 import type { Checked, Verdict } from "../../model/verdict.ts";
 import type { Registry } from "../../registry.ts";
 import {
@@ -23,7 +21,6 @@ import {
   readEpochResults,
   readEpochsHeader,
 } from "../../stored/epochs/files.ts";
-import { readRun } from "../../stored/read-run.ts";
 import { HistoryError } from "../../stored/reader.ts";
 import {
   isUnfinished,
@@ -35,7 +32,7 @@ import {
   writeSamples,
   writeVerdict,
 } from "../../stored/run-files.ts";
-import { readUnfinished, type UnfinishedRun } from "../../stored/unfinished.ts";
+import { readUnfinished } from "../../stored/unfinished.ts";
 import { checkSettingsOf } from "../evaluate/check-settings.ts";
 import { partialSamples, readKilled } from "../evaluate/remains.ts";
 import { toWriteError } from "../write-error.ts";
@@ -75,7 +72,10 @@ export async function checkRunInEpochs(
   const plan = readPlan(folder);
   const header = await readEpochsHeader(folder);
   const events = killed?.events ?? readEvents(folder);
-  const samples = killed === null ? readRun(folder).samples : samplesOfKilled(folder, plan, killed);
+  const samples =
+    killed === null || existsSync(join(folder, RUN_FILES.samples))
+      ? readSamples(folder)
+      : partialSamples(plan, killed, { operations: new Operations(), watchEvents: new WatchEvents(), watchers: [] });
   const chain = new EpochChain(folder);
   const check = (facts: EpochFacts) => chain.check(epochInputOf(plan, registry, facts, events));
   const replayed = await replay(folder, repeats, check, onProgress).finally(() => chain.close());
@@ -97,11 +97,6 @@ export async function checkRunInEpochs(
     throw toWriteError(error, folder, verdict);
   }
   return verdict;
-}
-
-function samplesOfKilled(folder: string, plan: Plan, killed: UnfinishedRun): Samples {
-  if (existsSync(join(folder, RUN_FILES.samples))) return readSamples(folder);
-  return partialSamples(plan, killed, { operations: new Operations(), watchEvents: new WatchEvents(), watchers: [] });
 }
 
 /** Checks one epoch from the state that was carried into it, also while its run goes on. Writes nothing. */

@@ -35,9 +35,9 @@ export function withOutagesRemeasured(
   const disrupted = disruptionsOf(events, members, plan.faults, RECOVERY_ELECTIONS * electionTimeoutNs).spans.spans;
   const input = { ...samples, ...samplesSettingsOf(plan), events, electionTimeoutNs, disrupted, entries, cpu: [] };
   const fresh = samplesOf(input, operations, new WatchEvents(operations.texts));
-  const { recoveryNs: _, lacksEarlierHeals: _lack, ...kept } = samples;
+  const { recoveryNs: _, ...kept } = samples;
   const { stretches, total, healthy, openLoop } = samples;
-  const { recoveryNs, unrecovered, catchUp } = fresh;
+  const { recoveryNs, recoveryFrom, unrecovered, catchUp } = fresh;
   return {
     ...kept,
     ...(stretches && { stretches: stretches.map((one) => withOutagesOf(one, namesake(one, fresh.stretches))) }),
@@ -45,6 +45,7 @@ export function withOutagesRemeasured(
     ...(healthy && { healthy: withOutagesOf(healthy, fresh.healthy) }),
     ...(openLoop && { openLoop: withOutagesOf(openLoop, fresh.openLoop) }),
     ...(recoveryNs !== undefined && { recoveryNs }),
+    ...(recoveryFrom !== undefined && { recoveryFrom }),
     ...(unrecovered !== undefined && { unrecovered }),
     ...(catchUp && { catchUp }),
   };

@@ -347,7 +347,6 @@ export const SAMPLES: Format<Samples> = format(
     recoveryNs: number.optional(),
     recoveryFrom: text.optional(),
     unrecovered: text.optional(),
-    lacksEarlierHeals: z.literal(true).optional(),
     relists: z.object({ started: number, completed: number }).optional(),
     degradationNs: number.optional(),
     electionsWithoutFault: number.optional(),
