@@ -20,6 +20,7 @@ budget: 10m
 mustFail: null
 plans: [tiny.yaml]
 metrics: [put.steady.p50]
+regressions: warn
 `;
 
 const workspace = new Workspace(PLAN);
