@@ -6,11 +6,11 @@ import { test } from "node:test";
 import { readVerdict } from "../../../../src/harness/stored/run-files.ts";
 import { faultline, Workspace } from "../../../support/faultline.ts";
 
-/** Watches and reads through n2 alone. It gives a read up after 300 ms, and begins when its watch has an event. */
+/** Watches and reads through n2 alone. It gives a read up after 700 ms, and begins when its watch has an event. */
 const CLIENT = `
 const post = (path, body, signal) =>
   fetch(process.env.ETCD_ENDPOINTS.split(",")[1] + path, { method: "POST", body: JSON.stringify(body), signal });
-const read = () => post("/v3/kv/range", { key: btoa("k/") }, AbortSignal.timeout(300)).then((r) => r.text(), () => null);
+const read = () => post("/v3/kv/range", { key: btoa("k/") }, AbortSignal.timeout(700)).then((r) => r.text(), () => null);
 const watch = await post("/v3/watch", { create_request: { key: btoa("k/"), range_end: btoa("k0"), start_revision: 1 } });
 setInterval(read, 50);
 for await (const line of require("node:readline").createInterface(require("node:stream").Readable.fromWeb(watch.body)))
@@ -37,7 +37,7 @@ test("thresholds on calls and views fail a run, and its folder gives the same re
   writeFileSync(join(workspace.folder, "client.cjs"), `(async () => {${CLIENT}})();`);
   const { code, stdout, stderr } = await workspace.run("--trust", "--verbose").ended;
   equal(code, 1, stdout + stderr);
-  match(stdout, /^ *request +ok\/s +errors +outage .* view lag$/m);
+  match(stdout, /^ *request +ok\/s +errors +timeouts +outage .* view lag$/m);
   match(stdout, /longest lag [\d.]+ s \(.* outside faults and their recovery\)/);
   match(stdout.replaceAll(/\s+/g, " "), /calls of request \(.*\) failed.*: (all|\d+) timed out/);
   const [folder = ""] = workspace.runs();
