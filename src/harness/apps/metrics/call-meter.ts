@@ -53,6 +53,8 @@ interface Connection {
   readonly member: string;
   /** Null until the instance has sent something. */
   state: ConnectionState | null;
+  /** Whether it has ended against the instance's will. */
+  isLost: boolean;
   readonly calls: Set<OpenCall>;
   readonly queued: Set<OpenRequest>;
 }
@@ -93,7 +95,7 @@ export class CallMeter implements CallObserver {
   }
 
   connect(member: string): ConnectionObserver {
-    const connection: Connection = { member, state: null, calls: new Set(), queued: new Set() };
+    const connection: Connection = { member, state: null, isLost: false, calls: new Set(), queued: new Set() };
     this.#excuseLazyDial();
     this.#hasDialed = true;
     if (!this.#hasFinished) this.#connections.add(connection);
@@ -106,7 +108,7 @@ export class CallMeter implements CallObserver {
         this.#noteConnectivity();
       },
       beginCall: (timeoutMs, role = "call") => {
-        if (!this.#connections.has(connection)) return () => undefined;
+        if (!this.#connections.has(connection)) return this.#failLateCall(connection, role);
         if (role === "probe") return this.#beginProbe(connection);
         return role === "queued" ? this.#beginQueued(connection) : this.#beginCall(connection, timeoutMs, role);
       },
@@ -148,6 +150,13 @@ export class CallMeter implements CallObserver {
     return (ending, message) => {
       if (connection.calls.delete(call)) this.#end(connection, call, ending, false, message);
     };
+  }
+
+  /** A client still sends calls until it notices that the member has closed the connection, and they all fail. */
+  #failLateCall(connection: Connection, role: CallRole): EndCall {
+    if (connection.isLost && !this.#hasFinished && (role === "call" || role === "login"))
+      this.#beginCall(connection, null, role)("disconnected");
+    return () => undefined;
   }
 
   #beginProbe(connection: Connection): EndCall {
@@ -225,6 +234,7 @@ export class CallMeter implements CallObserver {
 
   #disconnect(connection: Connection, by: "instance" | "other"): void {
     if (!this.#connections.delete(connection)) return;
+    connection.isLost = by === "other";
     const endNs = this.#nowNs();
     this.#countGivenUp(endNs - EXIT_DELAY_NS);
     // Closing the connection is how an HTTP/1.1 client cancels. A gRPC client that gives up on a connection because of
@@ -269,7 +279,9 @@ export class CallMeter implements CallObserver {
 
 /** `cancelled` is neither a success nor an error. */
 function outcomeOf(call: OpenCall, ending: CallEnding, nowNs: number): "ok" | "cancelled" | CallError {
-  if (ending === "answered") return "ok";
+  // The client has given up by its deadline, even if the gateway reads the response before the client's reset.
+  const isOverdue = call.timeoutMs !== null && nowNs - call.startNs > call.timeoutMs * 1e6;
+  if (ending === "answered") return isOverdue ? "timeout" : "ok";
   if (ending === "unprocessed") return "cancelled";
   if (ending === "cancelled") return hasTimedOut(call, nowNs) ? "timeout" : "cancelled";
   return ending === "unserved" && hasReachedDeadline(call, nowNs) ? "timeout" : ending;

@@ -31,6 +31,12 @@ const CHANCE_SLOTS = 32;
 const CHANCE_CALLS = 100;
 const DENSE_CALLS = 2;
 const WINDOW_CALLS = 3;
+/** Fewer slots cannot tell calls on a schedule from random ones. */
+const SCHEDULE_SLOTS_MIN = 16;
+/** The host is busiest while it starts the instances, and their first calls have waited for a connection. */
+const START_SLOTS = 8;
+/** Of n random calls, the usual backlog exceeds this share of the square root of n in 97 or more of 100 histories. */
+const RANDOM_BACKLOG = 0.25;
 const TOLERANCE_MIN = 0.1;
 const TOLERANCE_MAX = 0.5;
 
@@ -55,6 +61,7 @@ export function paceOf(history: readonly SlotOfCalls[]): Pace | null {
     behind = Math.max(0, behind + callsPerSlot - count);
     noise = Math.max(noise, behind);
   }
+  noise = Math.min(noise, jitterOf(slots.map(({ calls }) => calls)));
   const latenciesNs = slots.flatMap(({ calls, openNs }) => (calls > 0 ? openNs / calls : []));
   const tolerance = (2 * noise) / (callsPerSlot * counts.length);
   return {
@@ -95,6 +102,37 @@ function withoutStalls(counts: readonly number[]): readonly number[] {
     stalled = count < usual / 2 ? stalled + 1 : 0;
   }
   return evened;
+}
+
+/**
+ * The usual backlog of calls that keep a schedule, or infinity for any others. A busy host makes their counts vary as
+ * much as random ones. But it only delays them, so their running total keeps returning to a straight line from below,
+ * whereas that of random calls wanders off.
+ */
+function jitterOf(allCounts: readonly number[]): number {
+  if (allCounts.length < SCHEDULE_SLOTS_MIN) return Number.POSITIVE_INFINITY;
+  const counts = allCounts.slice(Math.min(START_SLOTS, allCounts.length - SCHEDULE_SLOTS_MIN));
+  const totals: number[] = [];
+  for (const count of counts) totals.push((totals.at(-1) ?? 0) + count);
+  const line = lineAbove(totals);
+  const backlogs = totals.map((value, i) => line(i) - value).sort((a, b) => a - b);
+  const usual = backlogs[Math.floor(0.75 * (backlogs.length - 1))] as number;
+  // The calls of the first slot only set the height of the line, however many they are.
+  return usual <= RANDOM_BACKLOG * Math.sqrt(sum(counts.slice(1))) ? Math.max(1, usual) : Number.POSITIVE_INFINITY;
+}
+
+/** The closest straight line that no value exceeds, which is the middle edge of their upper convex hull. */
+function lineAbove(values: readonly number[]): (index: number) => number {
+  const slope = (from: number, to: number): number => ((values[to] as number) - (values[from] as number)) / (to - from);
+  const hull: number[] = [];
+  const corner = (index: number): number => hull.at(index) as number;
+  for (const i of values.keys()) {
+    while (hull.length > 1 && slope(corner(-2), corner(-1)) <= slope(corner(-1), i)) hull.pop();
+    hull.push(i);
+  }
+  const middle = hull.findIndex((i) => i >= values.length / 2);
+  const [from, to] = [corner(middle - 1), corner(middle)];
+  return (index) => (values[from] as number) + slope(from, to) * (index - from);
 }
 
 /** Whether the pause at the end is much longer than any before it. */

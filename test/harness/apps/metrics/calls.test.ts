@@ -119,6 +119,17 @@ test("calls that time out beside others that succeed are errors, and no outage",
   deepEqual(symptoms(), ["cut w-n1 errors"]);
 });
 
+test("a call fails if it is sent into a connection that the member has closed, or answered after its deadline", () => {
+  const errorsOf = (write: (script: CallScript) => unknown) =>
+    run((script) => write(script.call(11, 0.01))).value("cut.call-errors");
+  const afterClose = (by: "instance" | "other") =>
+    errorsOf((script) => script.at(12, (_, connection) => connection.ended(by)).call(12.01, 0, null));
+  const answeredAfter = (seconds: number) =>
+    errorsOf((script) => script.call(12, seconds, "answered", { timeoutMs: 2000 }));
+  deepEqual([afterClose("other"), afterClose("instance")], [0.5, 0]);
+  deepEqual([answeredAfter(2.01), answeredAfter(1.99)], [0.5, 0]);
+});
+
 test("a timeout makes a latency worse, and a latency that falls on one meets no limit", () => {
   const { threshold } = run(roundRobin);
   match(threshold("cut.call-p50 < 10ms"), /^met/);

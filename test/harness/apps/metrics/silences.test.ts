@@ -101,6 +101,18 @@ test("calls that come late and at once are neither a silence nor hide one", () =
   );
 });
 
+test("the jitter of a busy host neither hides the loss of a third of the calls, nor is taken for one", () => {
+  // These calls of npm's etcd3 reached the gateway in each 250 ms, while it began 20 a second.
+  const before = [25, 13, 0, 6, 5, 10, 3, 3, 8, 3, 6, 6, 6, 5, 1, 8, 4, 7, 4, 5, 6, 5, 4, 6];
+  const thinned = [5, 4, 5, 3, 3, 4, 1, 2, 6, 1, 3, 5, 5, 2, 2, 3, 3, 3, 4, 3, 4, 5, 3, 5, 5, 5, 4, 3, 3, 5, 4, 2];
+  const delayed = [2, 8, 6, 0, 7, 9, 3, 6, 4, 5, 5, 5, 3, 7, 4, 6, 5, 4, 3, 5, 7, 6, 4, 6, 5, 4, 3, 7, 5, 4, 6, 6];
+  const counted = (counts: readonly number[]) => (script: CallScript) => {
+    for (const [i, count] of counts.entries()) if (count > 0) calling(script, 0.24 / count, 4 + i / 4, 4.249 + i / 4);
+    return calling(refused(script, 10, 18), 0.05, 18, 30);
+  };
+  deepEqual([found(counted([...before, ...thinned])), found(counted([...before, ...delayed]))], ["11-18", ""]);
+});
+
 test("a client that waits, backs off briefly, is frozen or was never steady has no silence", () => {
   const freeze = (script: CallScript) =>
     script.at(10, (meter) => meter.frozen(true)).at(20, (meter) => meter.frozen(false));
