@@ -23,7 +23,8 @@ export function unexplainedSilences(
   const stalled = new SpanSet(stalls);
   const idle = [...timesBetweenHolds(records), ...waitsForLocks(records)];
   return silences.flatMap((silence) => {
-    if (stalled.sharedNs(silence) > silence.marginNs) return [];
+    // A stall of faultline alone only delays the calls.
+    if (Math.min(stalled.sharedNs(silence), silence.pausedNs) > silence.marginNs) return [];
     const excuses = idle.filter(({ startNs }) => startNs >= silence.startNs - LOOKBACK_NS && startNs < silence.endNs);
     const callsPerNs = silence.missingCalls / lengthOf([silence]);
     return new SpanSet([...excuses, ...unseen])

@@ -38,6 +38,8 @@ export interface Silence extends Span {
   readonly missingCalls: number;
   /** If the instance could not run for this much of the time, that explains the silence. */
   readonly marginNs: number;
+  /** The most time for which it may not have run. In the rest, its calls kept coming. */
+  readonly pausedNs: number;
 }
 
 /** A call, or a request for a lock, which is `isQueued` because it waits by design. */
@@ -71,6 +73,7 @@ interface DeficitSoFar {
   /** The missing calls beyond the tolerance of the pace. */
   readonly excess: number;
   readonly disruptedSlots: number;
+  readonly emptySlots: number;
 }
 
 /** Takes the events of one instance in order of time. */
@@ -187,7 +190,7 @@ export class SilenceFinder {
       if (pace === null) return;
       // The disruption may have begun at any time in this slot, and the interval before a fault must not get a part of
       // it.
-      const none = { endNs, missingCalls: 0, excess: 0, disruptedSlots: 0 };
+      const none = { endNs, missingCalls: 0, excess: 0, disruptedSlots: 0, emptySlots: 0 };
       this.#deficit = { pace, startNs: endNs, lastDisruptionNs: endNs, now: none, peak: none };
       this.#extend(this.#deficit, slot, true);
     }
@@ -212,6 +215,7 @@ export class SilenceFinder {
       missingCalls: now.missingCalls + missing,
       excess: now.excess + missing - pace.tolerance * pace.callsPerSlot,
       disruptedSlots: now.disruptedSlots + Number(isDisrupted),
+      emptySlots: now.emptySlots + Number(slot.calls === 0),
     };
     if (deficit.now.excess > deficit.peak.excess) deficit.peak = deficit.now;
     if (isDisrupted) deficit.lastDisruptionNs = endNs;
@@ -233,6 +237,8 @@ export class SilenceFinder {
       endNs: peak.endNs - SLOT_NS,
       missingCalls: (last?.missingCalls ?? 0) + peak.missingCalls,
       marginNs: (last?.marginNs ?? 0) + durationOf(margin, pace),
+      // A pause also takes a part of the slot on each side.
+      pausedNs: (last?.pausedNs ?? 0) + (peak.emptySlots + 2) * SLOT_NS,
     });
   }
 }

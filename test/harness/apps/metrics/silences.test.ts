@@ -159,3 +159,8 @@ test("a stall of the host explains a silence only if it accounts for the missing
     unexplainedSilences(silences, [], [{ startNs: ns(10), endNs: ns(10 + seconds) }], []).length;
   deepEqual([withStall(1), withStall(9.9)], [1, 0]);
 });
+
+test("a stall of the host explains no silence in which calls kept coming", () => {
+  const silences = silencesOf((script) => calling(stopping(refused(script)), 0.075, 10, 20));
+  deepEqual(unexplainedSilences(silences, [], [{ startNs: ns(10), endNs: ns(20) }], []).length, 1);
+});
