@@ -11,7 +11,6 @@ import type { ResultDocument } from "../../report/document/result.ts";
 import { writeReport } from "../../report/run/write.ts";
 import { writtenBytesOf } from "../../run/external/written-bytes.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
-import { uncheckedWarnings } from "../../run/left-out.ts";
 import { writePack } from "../../run/pack/file.ts";
 import { saveResult } from "../../run/series/save-result.ts";
 import type { SeriesContext } from "../../run/series/series.ts";
@@ -125,10 +124,6 @@ function announce({ subjects, phase, stepMs, budgetMs }: Prepared, { progress }:
   );
   progress.log(`thresholds: ${design.thresholds.join("; ")}`);
   for (const warning of design.warnings) progress.log(`warning: ${warning}`);
-  const unchecked = subjects.flatMap(({ target, design }) =>
-    uncheckedWarnings(design.planAt(design.range.min, 0), target.registry),
-  );
-  for (const summary of new Set(unchecked.map((one) => one.summary))) progress.log(`warning: ${summary}`);
   const leftOut = leftOutOf(subjects);
   if (leftOut.length > 0) progress.log(`left out of the plan: ${leftOut.join("; ")}`);
 }

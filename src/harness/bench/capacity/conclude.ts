@@ -13,6 +13,7 @@ import type { ThresholdResult } from "../../model/threshold.ts";
 import { mergeEvidence } from "../../policy/series.ts";
 import { waive } from "../../policy/waivers.ts";
 import { measuredText } from "../../report/text/threshold.ts";
+import { uncheckedWarnings } from "../../run/left-out.ts";
 import { bottleneckOf } from "./bottleneck.ts";
 import { isRequirement } from "./design.ts";
 import { hasReachedLimit, hostOf } from "./limiter.ts";
@@ -37,6 +38,7 @@ export function conclude(
   const outcome = decideOutcome(searches.map(searchName), [
     ...interruptEvidence("bench", signal),
     ...evidence,
+    ...uncheckedWarningsOf(all),
     ...searches.flatMap(roundTripWarningsOf),
     ...all.flatMap((searched, i) => cpuLimitWarningsOf(searches[i] as Capacity, searched)),
     ...warningsOf(searches.filter((_, i) => all[i]?.failures.length === 0)),
@@ -91,6 +93,14 @@ function atLimit({ steps, rate }: Pick<Capacity, "steps" | "rate">): RateStep | 
 /** The steps' doubts and waivers. The first of each sort stands for the others. */
 function evidenceOfSteps({ remarks }: Searched): readonly Evidence[] {
   return mergeEvidence(remarks.map(({ evidence }) => waive("rate-probe", evidence)));
+}
+
+/** Each warning once, although several searches may share a plan. */
+function uncheckedWarningsOf(all: readonly Searched[]): readonly Evidence[] {
+  const warnings = all.flatMap(({ target, design }) =>
+    uncheckedWarnings(design.planAt(design.range.min, 0), target.registry),
+  );
+  return [...new Map(warnings.map((one) => [one.summary, one])).values()];
 }
 
 function roundTripWarningsOf(search: Capacity): readonly Evidence[] {

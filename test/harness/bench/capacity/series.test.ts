@@ -7,7 +7,7 @@ import type { Capacity, CapacityResult, RateStep } from "../../../../src/harness
 import { ABOUT_RUN, about, type Evidence } from "../../../../src/harness/model/outcome.ts";
 import { RunError } from "../../../../src/harness/run/error.ts";
 import { slowTest } from "../../../support/effort.ts";
-import { type Behaviour, queue, type Store, simulate } from "./simulated.ts";
+import { type Behaviour, optionsOf, PLAN, queue, type Store, simulate } from "./simulated.ts";
 
 const VIOLATION: Evidence = { ...about("check", "watch"), kind: "violation", summary: "Consistency violation (watch)" };
 const UNDECIDED: Evidence = {
@@ -36,6 +36,15 @@ test("the limit of a queue is found within five minutes, with its bracket and a 
   assert.deepEqual(
     steps.flatMap(({ rate, run }) => (run === null ? [] : rate)).sort((a, b) => a - b),
     [8720, steps[beyond as number]?.rate],
+  );
+});
+
+test("the verdict names a workload that the plan's checks leave unchecked, once for all searches", async () => {
+  const plan = `${PLAN}\nleases: { count: 2, ttl: 5s, keepAliveEvery: 1s }\nchecks: [linearizable]\n`;
+  const result = await simulate(queue(10_000), optionsOf(plan, ["a", "b"]));
+  assert.deepEqual(
+    warnings(result).filter((subject) => subject.startsWith("checks of")),
+    ["checks of the workload leases"],
   );
 });
 
