@@ -1,9 +1,9 @@
 /** Shows a suite's comparison of costs, of which only those that have moved are listed. */
-import { shellLine } from "../../../base/shell-word.ts";
+import { shellLine, shellWord, shellWords } from "../../../base/shell-word.ts";
 import { sum } from "../../../base/sum.ts";
 import { hasCostMoved } from "../../metrics/trends/cost-changes.ts";
 import { buildText } from "../../model/build.ts";
-import type { CostCase } from "../../model/costs.ts";
+import { type CostCase, splitCostMetric } from "../../model/costs.ts";
 import { plural } from "../../model/format.ts";
 import type { EntryComparison, PairedChange } from "../../model/suite-run.ts";
 import type { Text, TextBlock } from "../document/result.ts";
@@ -39,7 +39,17 @@ function cellsOf(result: PairedChange): readonly Text[] {
   return [metricWords(metric), ratioText(1 + change, bound), String(pairs), `${limit.factor}x`, resultText(result)];
 }
 
-/** A `compare` command that runs only `costCase`, if there is one. The last `--set` of a path overrides the others. */
+/**
+ * A `compare` command that runs only `costCase`, if there is one. The last `--set` of a path overrides the others. The
+ * limits on other cases are removed, because `compare` refuses a limit that it would not measure.
+ */
 export function repeatingCase(command: string, costCase: CostCase | undefined): string {
-  return costCase === undefined ? command : shellLine(command, ["--set", `costs.cases=[${costCase.name}]`]);
+  if (costCase === undefined) return command;
+  const words = shellWords(command);
+  const isOtherLimit = (index: number): boolean => {
+    const [metric = ""] = words?.[index + 1]?.trim().split(/\s/) ?? [];
+    return words?.[index] === "--limit" && splitCostMetric(metric)?.costCase.name !== costCase.name;
+  };
+  const kept = words?.filter((_, index) => !isOtherLimit(index) && !isOtherLimit(index - 1));
+  return shellLine(kept?.map(shellWord).join(" ") ?? command, ["--set", `costs.cases=[${costCase.name}]`]);
 }

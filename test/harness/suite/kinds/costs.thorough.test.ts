@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { shellLine } from "../../../../src/base/shell-word.ts";
 import { terminalText } from "../../../../src/commands/shared/outcome-text.ts";
 import { validate } from "../../../../src/commands/validate.ts";
 import { concludeCosts } from "../../../../src/harness/bench/costs/conclude.ts";
@@ -71,7 +72,10 @@ function resultOf(night: Night): ScriptedResult {
   const report = concludeCosts({ names, cases: casesOf(settings), limits, explicitLimits, samples, evidence: [] });
   const a = { target: "ts=pin", build: { version: "1", commit: "pin", dirty: false } };
   const attempt = {
-    command: "faultline compare A B",
+    command: shellLine(
+      "faultline compare A B",
+      texts.flatMap((text) => ["--limit", text]),
+    ),
     exitCode: report.exitCode,
     headline: report.headline,
     evidence: evidenceOf(report.outcome).filter(isNotable),
@@ -118,6 +122,11 @@ test("a quiet night has one line and no chart, stores little, and exports every 
   assert.ok(historyBytes < 25_000, `${historyBytes} bytes`);
   assert.equal(result.exported.length, ALL_COSTS);
   assert.equal(result.exported.find(({ name }) => name === CPU).value, 1.01);
+});
+
+test("the command that repeats a case has only the limits on that case, because it would refuse the others", () => {
+  const { command } = resultOf({ ...BAD, limits: ["cost.put.cpu 2x", `${CPU} 3x`, "cost.put.wal-bytes 2x"] });
+  assert.equal(command, `faultline compare A B --limit '${CPU} 3x' --set 'costs.cases=[keepalive]'`);
 });
 
 test("only what moved is listed and charted, and the advice runs only the failed case", async (t) => {
