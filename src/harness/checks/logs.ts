@@ -16,17 +16,11 @@ export function uncheckedLogDoubt(reason: string): Doubt {
   return { cause: "log-unchecked", text: `the logs were not checked in full: ${reason}` };
 }
 
-/** Each warning once, although a test may launch several clusters. */
-export function logWarnings(events: readonly RunEvent[]): readonly Evidence[] {
-  const texts = new Set(events.flatMap((event) => (event.kind === "log-warning" ? event.text : [])));
-  return [...texts].map((summary) => ({ subject: "failOnLog", kind: "warning", summary }));
-}
-
-/** The failures, doubts and warnings in the logs of a target that is tested without a run's verdict. */
+/** The failures and doubts in the logs of a target that is tested without a run's verdict. */
 export function evidenceOfLogs(target: string, events: readonly RunEvent[]): readonly Evidence[] {
   const failures = loggedFailures(events).map(loggedEvidence);
   const doubts = events
     .flatMap((event) => (event.kind === "log-unchecked" ? uncheckedLogDoubt(event.reason) : []))
     .map(({ cause, text }): Evidence => ({ subject: target, kind: "inconclusive", cause, summary: text }));
-  return [...failures, ...doubts, ...logWarnings(events)].map((one) => withPrefix(target, { ...one, subject: target }));
+  return [...failures, ...doubts].map((one) => withPrefix(target, { ...one, subject: target }));
 }

@@ -72,7 +72,7 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   },
   "log-unchecked": {
     meaning:
-      "faultline could not search the members' logs in full. A log was unreadable or grew too fast, a pattern was too slow, or the logs had too many different failures.",
+      "faultline could not search the members' logs in full. A log was empty, was unreadable or grew too fast, a pattern was too slow or not in JavaScript's syntax, or the logs had too many different failures.",
     advice:
       "The summary names the reason. Simplify a slow pattern in `failOnLog`. If a pattern finds too many different failures, make it match only the constant part of the line. If a sanitizer prints too many reports, fix or suppress some of them.",
   },

@@ -110,8 +110,6 @@ export type RunEvent = { readonly atNs: number } & (
     }
   /** The members' logs may hold a failure that was not recorded. */
   | { readonly kind: "log-unchecked"; readonly reason: string }
-  /** `failOnLog` may not have searched what its author meant. Absent up to 0.5.0. */
-  | { readonly kind: "log-warning"; readonly text: string }
   /** The member had not exited `afterNs` after a fault's stop signal, so faultline killed it. Absent up to 0.4.0. */
   | { readonly kind: "stop-timed-out"; readonly member: string; readonly afterNs: number }
   /** After the last observation, SIGQUIT made the member end its log with a goroutine dump. Absent up to 0.5.0. */

@@ -46,8 +46,11 @@ export function whyLogsUnread({ target, failOnLog = [] }: Pick<Plan, "target" | 
   return "failOnLog needs the members' logs, which faultline does not have of a cluster that is already running";
 }
 
-/** One line for each escape of another syntax. They are no errors, because 0.5.0 accepted such patterns. */
-export function escapeWarnings(patterns: readonly string[]): readonly string[] {
+/**
+ * One line for each escape of another syntax. The plans of earlier releases may have them and must still load, so they
+ * are no errors, but a run with one cannot pass.
+ */
+export function misreadEscapes(patterns: readonly string[]): readonly string[] {
   return patterns.flatMap((source) => {
     const letters = new Set([...source.matchAll(ESCAPE)].flatMap(([, letter]) => letter ?? []));
     return [...letters].map((letter) => {

@@ -9,7 +9,7 @@ import { nemesisWarnings } from "../faults/kinds/nemesis.ts";
 import { formatDuration } from "../model/format.ts";
 import { isExternal, LEASE_EXPIRED, NEEDS_SNAPSHOT, type Plan } from "../model/plan.ts";
 import { idleChecks } from "../plan/checks.ts";
-import { escapeWarnings, logPatternsOf } from "../plan/log-patterns.ts";
+import { logPatternsOf, misreadEscapes } from "../plan/log-patterns.ts";
 import { setsWalSegments } from "../plan/member-env.ts";
 import type { Registry } from "../registry.ts";
 import { describeTarget } from "../targets/resolve.ts";
@@ -26,7 +26,7 @@ export function planWarnings(plan: Plan, registry: Registry): readonly string[] 
     ...triggerWarnings(plan),
     ...flapWarnings(plan, registry),
     ...startWarnings(plan),
-    ...escapeWarnings(logPatternsOf(plan)),
+    ...misreadEscapes(logPatternsOf(plan)).map((reason) => `the run cannot pass, because ${reason}`),
     ...tokenWarnings(plan),
     ...segmentWarnings(plan, registry),
     ...lengthWarnings(plan, registry),

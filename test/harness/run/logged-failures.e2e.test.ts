@@ -82,7 +82,7 @@ test("a logged failure rejects the stop of a cluster without a report", async ()
   match(readFileSync(join(cluster.folder, "logs", "n1.log"), "utf8"), /DATA RACE/);
 });
 
-test("a store that logs to a file of its own passes with a warning, as does a pattern in Go's syntax", async () => {
+test("a store that logs to a file of its own is inconclusive, and so is a pattern in Go's syntax", async () => {
   const command = ["sh", "-c", 'exec "$@" >"$0" 2>&1', join(FOLDER, "own.log"), ...SERVER];
   const target = write("silent", { failOnLog: ["\\ABUG"], roles: [{ name: "server", count: 1, command }] });
   const plan = write("plain", { seed: 1, phases: PHASES });
@@ -91,7 +91,7 @@ test("a store that logs to a file of its own passes with a warning, as does a pa
     ["conformance", "--only", "put"],
   ]) {
     const { code, stdout, stderr } = await faultline(...words, "--target", target, "--out", join(FOLDER, "silent"));
-    equal(code, 0, stdout + stderr);
+    equal(code, 3, stdout + stderr);
     match(stdout.replace(/\s+/g, " "), /as the letter A: write \^.*nothing to search for n1/);
   }
 });

@@ -25,6 +25,7 @@ import { requireSelectable, selectFailure } from "../../../src/harness/reproduce
 import { checkSettingsOf } from "../../../src/harness/run/evaluate/check-settings.ts";
 import { gate } from "../../../src/harness/run/evaluate/gate.ts";
 import { addSecrets } from "../../../src/harness/secrets/known.ts";
+import { readEvents } from "../../../src/harness/stored/run-files.ts";
 import { withKnown } from "../../../src/harness/suite/kinds/catalogue.ts";
 import { parseTargetFile, rolesOf } from "../../../src/harness/targets/file/parse.ts";
 import { describeTarget } from "../../../src/harness/targets/resolve.ts";
@@ -165,6 +166,12 @@ test("a pattern that cannot match what it means is refused, and one that only re
   assert.throws(() => load("\\x1B\\[31m"), /failOnLog.*ANSI/);
   for (const pattern of ["/health/", "/proc/sys", "/app/ui", "\\/a/i", "a\\\\nb", "a[^\\n]+", "\\[:digit:]"])
     assert.deepEqual(load(pattern).failOnLog, [pattern]);
+});
+
+test("the warning that 0.9.0 stored about an empty log is read as a doubt", (t) => {
+  const run = temporaryDirectory(t);
+  appendFileSync(join(run, "events.jsonl"), `${JSON.stringify({ atNs: 1, kind: "log-warning", text: "empty" })}\n`);
+  assert.deepEqual(readEvents(run), [{ atNs: 1, kind: "log-unchecked", reason: "empty" }]);
 });
 
 test("a pack quotes the first logged failures, without secrets and within a limit", async (t) => {

@@ -49,8 +49,6 @@ export function eventText(event: RunEvent): string {
         : `the health endpoint of ${event.mismatches.map(({ member }) => member).join(", ")} disagrees with the reads`;
     case "log-unchecked":
       return `the logs are not checked in full: ${event.reason}`;
-    case "log-warning":
-      return event.text;
     case "leases-revoked":
       return `expired leases revoked, from the members' counters: ${formatCounts(event.counts)}`;
     case "relist-started":

@@ -1,7 +1,6 @@
 /** Completes the verdict of a run's checks with what its metrics show: warnings and thresholds. */
 
 import { RECOVERY_ELECTIONS } from "../../checks/liveness/liveness.ts";
-import { logWarnings } from "../../checks/logs.ts";
 import { amendVerdict } from "../../checks/verdict.ts";
 import { measuredIntervals } from "../../metrics/intervals.ts";
 import { metricsOf } from "../../metrics/metrics.ts";
@@ -51,7 +50,6 @@ export function withMetrics(checked: Verdict, run: MeasuredRun, measured: Sample
       ...(run.unchecked ?? []),
       ...topologyWarnings(samples),
       ...faultWarnings(events),
-      ...logWarnings(events),
       ...missWarnings(plan, samples, events),
       ...(run.isUnfinished ? [] : relistWarnings(plan, samples, events)),
       ...unansweredListWarnings(plan, samples, events),

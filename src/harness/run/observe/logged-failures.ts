@@ -7,7 +7,7 @@ import { stripVTControlCharacters } from "node:util";
 import type { RunEvent } from "../../model/events.ts";
 import { siteOf } from "../../model/failure.ts";
 import { DUMP_START } from "../../model/goroutine-dump.ts";
-import { escapeWarnings } from "../../plan/log-patterns.ts";
+import { misreadEscapes } from "../../plan/log-patterns.ts";
 import { redact } from "../../secrets/known.ts";
 import type { LogCut } from "../../stored/epochs/log-trimmer.ts";
 import { isLogEntry } from "../../targets/log-lines.ts";
@@ -94,18 +94,17 @@ export class LogWatch {
       const reason = this.#options.whyIncomplete?.(log.member) ?? null;
       if (reason !== null) this.#doubt(`${log.member}'s log could not be copied (${reason})`);
     }
-    const { patterns, nowNs, record } = this.#options;
-    for (const text of [...escapeWarnings(patterns), ...this.#emptyLogWarnings()])
-      record({ atNs: nowNs(), kind: "log-warning", text });
+    for (const reason of misreadEscapes(this.#options.patterns)) this.#doubt(reason);
+    this.#doubtEmptyLogs();
   }
 
-  /** An empty log is no doubt, because a store may log only its errors. */
-  #emptyLogWarnings(): readonly string[] {
+  /** A store that logs only its errors cannot be told from one that logs to a file, which is not searched. */
+  #doubtEmptyLogs(): void {
     const silent = this.#logs.filter((log) => log.isExpected && log.isEmpty).map(({ member }) => member);
-    if (silent.length === 0 || this.#options.patterns.length === 0) return [];
-    return [
-      `\`failOnLog\` had nothing to search for ${silent.join(", ")}: if the store logs to a file, make it log to stdout or stderr`,
-    ];
+    if (silent.length === 0 || this.#options.patterns.length === 0) return;
+    this.#doubt(
+      `\`failOnLog\` had nothing to search for ${silent.join(", ")}: make the store log to stdout or stderr, at least one line`,
+    );
   }
 
   #followCut(cut: LogCut): void {

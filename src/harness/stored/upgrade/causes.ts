@@ -35,8 +35,14 @@ export type StoredVerdict = Omit<Verdict, "outcome"> & Partial<Pick<Verdict, "ou
 
 type Unproven = Extract<RunEvent, { kind: "fault-unproven" }>;
 
-/** Releases up to e8000bac stored no cause of an unverified fault. */
-export type StoredEvent = Exclude<RunEvent, Unproven> | (Omit<Unproven, "cause"> & Partial<Pick<Unproven, "cause">>);
+/**
+ * Releases up to e8000bac stored no cause of an unverified fault. Up to 0.9.0, it was only a warning that `failOnLog`
+ * had an empty log or a misread escape.
+ */
+export type StoredEvent =
+  | Exclude<RunEvent, Unproven>
+  | (Omit<Unproven, "cause"> & Partial<Pick<Unproven, "cause">>)
+  | { readonly atNs: number; readonly kind: "log-warning"; readonly text: string };
 
 /** The first pattern that matches the reason of an unverified fault gives its cause. Any other is "no-effect". */
 const UNVERIFIED_CAUSES: readonly (readonly [RegExp, Unverified["cause"]])[] = [
@@ -152,6 +158,7 @@ function typedCheck(result: CheckResult): CheckResult {
 
 export function typedEvent(event: StoredEvent): RunEvent {
   if (event.kind === "note") return { ...event, text: textOf(event.text) };
+  if (event.kind === "log-warning") return { atNs: event.atNs, kind: "log-unchecked", reason: event.text };
   if (event.kind === "fault-injected") return withPowerLoss(event);
   if (event.kind === "fault-measured")
     return { ...event, figures: event.figures.map((metric) => ({ ...metric, value: Number(textOf(metric.value)) })) };

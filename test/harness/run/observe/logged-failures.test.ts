@@ -20,7 +20,7 @@ function watch(t: TestContext, patterns: readonly string[] = [], patternTimeoutM
   const logs = new LogWatch({ files, patterns, patternTimeoutMs, nowNs: () => 0, record: (one) => events.push(one) });
   const finish = async (): Promise<readonly string[]> => {
     await logs.finish();
-    return events.map((event) => event.signature ?? event.reason ?? event.text);
+    return events.map((event) => event.signature ?? event.reason);
   };
   return { file, events, finish, logs, trimmer: new LogTrimmer(folder, { headBytes: 100, tailBytes: 200 }) };
 }
@@ -109,19 +109,19 @@ test("lines that are trimmed before they are searched are a doubt, and hide no l
   assert.deepEqual(await finish(), ["BUG one", "n1's log was trimmed before it had been searched", "BUG three"]);
 });
 
-test("an empty log gets a warning only if there are patterns, and its process has started", async (t) => {
-  const warningsOf = async (patterns: readonly string[], content: string) => {
+test("an empty log is a doubt only if there are patterns, and its process has started", async (t) => {
+  const doubtsOf = async (patterns: readonly string[], content: string) => {
     const { file, logs, finish } = watch(t, patterns);
     writeFileSync(file, content);
     logs.expectLog("n1");
     return await finish();
   };
-  assert.match((await warningsOf(["BUG"], "")).join(), /nothing to search for n1: /);
-  assert.deepEqual(await warningsOf(["BUG"], "ready"), []);
-  assert.deepEqual(await warningsOf([], ""), []);
+  assert.match((await doubtsOf(["BUG"], "")).join(), /nothing to search for n1: /);
+  assert.deepEqual(await doubtsOf(["BUG"], "ready"), []);
+  assert.deepEqual(await doubtsOf([], ""), []);
 });
 
-test("an escape that JavaScript reads as a letter gets a warning, and no other does", async (t) => {
+test("an escape that JavaScript reads as a letter is a doubt, and no other is", async (t) => {
   for (const pattern of ["\\Aa", "a\\z", "\\p{L}", "[\\PL]", "\\x{41}", "\\Qa", "\\\\\\A"])
     assert.match((await watch(t, [pattern]).finish()).join(), /as the letter/, pattern);
   assert.deepEqual(await watch(t, ["\\\\A", "\\b\\d\\S\\t\\.\\x41\\u00e9\\cA", "(?<a>b)\\k<a>"]).finish(), []);
