@@ -369,7 +369,7 @@ export function calling(): Scenario {
   for (const instance of [0, 1])
     for (let i = 0; i < 1500; i++) {
       const isRefused = instance === 0 && isCut(i * 20 * MS);
-      const error = i % 20 < 10 ? "unserved" : "timeout";
+      const error = i % 2 === 0 ? "timeout" : "unserved";
       script.call(i / 50, ((i % 10) + 1) / 1000, isRefused ? error : "answered", { instance });
     }
   const instances = new Map([

@@ -59,12 +59,22 @@ test("a file of thresholds is read in the standard spelling", async (t) => {
   assert.deepEqual(await readThresholdFile(file), ["put@n1.steady.p99.9<5ms", "put.steady.throughput > baseline - 5%"]);
 });
 
-// A plan that is changed on purpose starts a new series, and its line must then be removed from hashes.json.
+/**
+ * The shipped plans and suites that have been changed on purpose since the release that wrote hashes.json. Such a plan
+ * starts new series, and an unfinished run of such a suite starts again.
+ */
+const CHANGED: Readonly<Record<string, string>> = { nightly: "its limit on the outage fell from 15 s to 10 s" };
+
+function assertKept(name: string, hash: string, released: unknown): void {
+  if (name in CHANGED) assert.notEqual(hash, released, `${name} has changed, because ${CHANGED[name]}`);
+  else assert.equal(hash, released, name);
+}
+
 test("the shipped plans keep their fingerprints", () => {
   for (const [name, id] of Object.entries(HASHES.fingerprints)) {
     const file = shippedFile(name) ?? join(FOLDER, name);
     const plan = parsePlan(readFileSync(file, "utf8"), file, () => 0, BUILT_IN);
-    assert.equal(fingerprintOf(plan, BUILT_IN).id, id, name);
+    assertKept(name, fingerprintOf(plan, BUILT_IN).id, id);
   }
 });
 
@@ -75,7 +85,7 @@ test("the shipped suites keep their digests", async () => {
       target: ["ts"],
       ...(name === "release" && { against: "ts" }),
     });
-    assert.equal(digestOf(suite), digest, name);
+    assertKept(name, digestOf(suite), digest);
   }
 });
 
