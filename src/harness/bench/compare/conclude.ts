@@ -1,6 +1,7 @@
 /** Turns a comparison's measurements into evidence and an outcome. It has no side effects. */
 
 import { evaluateOverRuns } from "../../metrics/thresholds.ts";
+import { floorOf } from "../../metrics/trends/trends.ts";
 import { plural } from "../../model/format.ts";
 import { type MetricUnit, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { decideOutcome, type Evidence, headlineOf, type Outcome, statusOf, withSuffix } from "../../model/outcome.ts";
@@ -155,7 +156,9 @@ function othersOf({ pairs, units, limits }: ComparisonFindings): readonly Change
     if (unit === "per-second" || unit === "count" || (where === WHOLE_RUN && measure !== "outage")) return [];
     if (limits.some((limit) => limit.figure === figure)) return [];
     const change = changeOf(pairs, figure, unit, UNTESTED_TAILS);
-    return change.pairs === 0 ? [] : [change];
+    // The pairs have the floor in place of a shorter outage, and that must not be shown as a measured one.
+    const hasNoOutage = measure === "outage" && Math.max(change.a, change.b) <= floorOf({ name: figure, unit });
+    return change.pairs === 0 || hasNoOutage ? [] : [change];
   });
 }
 

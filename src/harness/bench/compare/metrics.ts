@@ -4,6 +4,7 @@ import { planMetrics, unitOf } from "../../metrics/known.ts";
 import { MEASURES, measureOf } from "../../metrics/measures.ts";
 import { metricOf, metricsOf, withTimeouts } from "../../metrics/metrics.ts";
 import { evaluateRunThresholds, readThresholds } from "../../metrics/thresholds.ts";
+import { floorOf } from "../../metrics/trends/trends.ts";
 import type { Metric } from "../../model/metric.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 import { metricFields } from "../../model/qualifier-texts.ts";
@@ -18,15 +19,15 @@ export function pairedMetrics(run: BenchResult, plan: Plan, phase: Phase): reado
   if (samples === null) return [];
   const capacity = metricOf(capacityMetric(phase), capacityPerSecond, 1);
   return [
-    ...withTimeouts(metricsOf(samples, { staleness: [] }), samples, plan).map(withRatio),
+    ...withTimeouts(metricsOf(samples, { staleness: [] }), samples, plan).map(withOutageFloor),
     { ...capacity, ...metricFields(capacityQualifiers) },
   ];
 }
 
 /** A build without any outage has no ratio to one that has, so its value is raised to the measure's floor. */
-function withRatio(metric: Metric): Metric {
-  const { floor = 0 } = measureOf(metric.name) ?? {};
-  return measureOf(metric.name) === MEASURES.outage ? { ...metric, value: Math.max(metric.value, floor) } : metric;
+function withOutageFloor(metric: Metric): Metric {
+  if (measureOf(metric.name) !== MEASURES.outage) return metric;
+  return { ...metric, value: Math.max(metric.value, floorOf(metric)) };
 }
 
 /** Evaluates thresholds on one of B's runs. None if no load ran. */

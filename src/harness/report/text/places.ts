@@ -58,6 +58,7 @@ export function worstPlaceTexts(
     const { what, place } = splitMetricName(metric.name) ?? {};
     const isTotal = measure === "outage" && what === "request";
     const words = isTotal ? `longest time without any successful request through ${place}` : metricWords(metric.name);
-    return `The ${words} was ${qualify(formatMetric(metric), metric.caveat)}${when}, against ${formatMetric(pooled)} over all members`;
+    const overall = measure === "outage" && pooled.value === 0 ? "none" : formatMetric(pooled);
+    return `The ${words} was ${qualify(formatMetric(metric), metric.caveat)}${when}, against ${overall} over all members`;
   });
 }
