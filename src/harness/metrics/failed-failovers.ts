@@ -34,8 +34,8 @@ interface Service {
 export class FailedFailovers {
   #parts: readonly Obstacles[] = [];
   #occurrences: readonly Occurrence[] = [];
-  /** For each occurrence, the latest end of any up to it. */
-  #reachNs: readonly number[] = [];
+  /** For each occurrence, those that were active once it had been injected. */
+  #active: readonly (readonly Occurrence[])[] = [];
   /** By the time of the occurrence's injection. */
   readonly #services = new Map<number, Map<OperationClass, Service>>();
 
@@ -43,24 +43,21 @@ export class FailedFailovers {
   cover(events: readonly RunEvent[], parts: readonly Obstacles[]): void {
     this.#parts = parts;
     this.#occurrences = occurrencesIn(events);
-    let reachNs = -Infinity;
-    this.#reachNs = this.#occurrences.map(({ endNs }) => {
-      reachNs = Math.max(reachNs, endNs);
-      return reachNs;
+    let active: readonly Occurrence[] = [];
+    this.#active = this.#occurrences.map((occurrence) => {
+      active = [...active.filter(({ endNs }) => endNs > occurrence.injectedNs), occurrence];
+      return active;
     });
   }
 
   /** Takes a request of a measured phase. */
-  add({ name, member, outcome, startNs, endNs }: MeasuredRequest): void {
-    for (let i = partitionPoint(this.#reachNs, (atNs) => atNs <= startNs); i < this.#occurrences.length; i++) {
+  add(request: MeasuredRequest): void {
+    const next = partitionPoint(this.#occurrences, ({ injectedNs }) => injectedNs <= request.startNs);
+    for (const occurrence of this.#active[next - 1] ?? []) this.#addTo(occurrence, request);
+    for (let i = next; i < this.#occurrences.length; i++) {
       const occurrence = this.#occurrences[i] as Occurrence;
-      if (occurrence.injectedNs > endNs) break;
-      if (occurrence.endNs <= startNs) continue;
-      const ofClasses = getOrAdd(this.#services, occurrence.injectedNs, () => new Map<OperationClass, Service>());
-      const service = getOrAdd(ofClasses, name, () => ({ servedNs: -Infinity, triedNs: -Infinity }));
-      const atNs = Math.min(endNs, occurrence.endNs - 1);
-      if (outcome === "ok" && endNs < occurrence.endNs) service.servedNs = Math.max(service.servedNs, endNs);
-      else if (this.#reaches(member, atNs)) service.triedNs = Math.max(service.triedNs, atNs);
+      if (occurrence.injectedNs > request.endNs) break;
+      this.#addTo(occurrence, request);
     }
   }
 
@@ -80,6 +77,15 @@ export class FailedFailovers {
       return all.map(({ fault }) => [fault, subjects] as const);
     });
     return new Map(entries);
+  }
+
+  #addTo(occurrence: Occurrence, { name, member, outcome, startNs, endNs }: MeasuredRequest): void {
+    if (occurrence.endNs <= startNs) return;
+    const ofClasses = getOrAdd(this.#services, occurrence.injectedNs, () => new Map<OperationClass, Service>());
+    const service = getOrAdd(ofClasses, name, () => ({ servedNs: -Infinity, triedNs: -Infinity }));
+    const atNs = Math.min(endNs, occurrence.endNs - 1);
+    if (outcome === "ok" && endNs < occurrence.endNs) service.servedNs = Math.max(service.servedNs, endNs);
+    else if (this.#reaches(member, atNs)) service.triedNs = Math.max(service.triedNs, atNs);
   }
 
   #hasFailed(occurrence: Occurrence, subject: OutageSubject, campaignNs: number): boolean {

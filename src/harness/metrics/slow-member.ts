@@ -2,10 +2,11 @@
 import { sum } from "../../base/sum.ts";
 import type { SlowMember } from "../model/episodes.ts";
 import type { RunEvent } from "../model/events.ts";
-import { faultSpans } from "../model/fault-spans.ts";
-import { OPERATIONS } from "../model/operations.ts";
+import { type TimedInjection, timedInjections } from "../model/fault-spans.ts";
+import { writesFirst } from "../model/operations.ts";
 import type { NamedIntervalSummary } from "../model/samples.ts";
-import { type Interval, overlapNs, type Span } from "./intervals.ts";
+import type { Interval } from "./intervals.ts";
+import { SpanSet } from "./span-set.ts";
 
 const FACTOR = 10;
 /** Medians below a millisecond differ by more than the factor between a leader and its followers, or by chance. */
@@ -16,8 +17,6 @@ const SAMPLES_MIN = 20;
 const ROUND_TRIPS = 3;
 /** In an interval of fewer failovers than this, those who wait for one may be the majority. */
 const FAILOVERS_MIN = 2;
-
-type Injection = Extract<RunEvent, { kind: "fault-injected" }>;
 
 interface TimedRun {
   /** The members at the start, which are those that a threshold can name. */
@@ -34,21 +33,17 @@ interface TimedRun {
 
 /** The worst case. A write stands for the reads that wait for it. */
 export function slowMemberOf(run: TimedRun): SlowMember | undefined {
-  const spans = faultSpans(run.events);
-  const faults = run.events
-    .filter((event) => event.kind === "fault-injected")
-    .map((injection, i) => ({ injection, startNs: injection.atNs, endNs: spans[i]?.toNs ?? Infinity }));
-  const isRead = ({ what }: SlowMember): number => Number(OPERATIONS[what].request === "get");
+  const faults = timedInjections(run.events);
   const all = run.summaries.flatMap((summary) => slowIn(summary, faults, run));
   const [worst] = all.toSorted((a, b) => b.p50Ns / b.peersP50Ns - a.p50Ns / a.peersP50Ns);
   return all
     .filter(({ member, interval }) => member === worst?.member && interval === worst.interval)
-    .sort((a, b) => isRead(a) - isRead(b) || b.p50Ns - a.p50Ns)[0];
+    .sort((a, b) => writesFirst(a.what, b.what) || b.p50Ns - a.p50Ns)[0];
 }
 
 function slowIn(
   summary: NamedIntervalSummary,
-  faults: readonly (Span & { readonly injection: Injection })[],
+  faults: readonly TimedInjection[],
   run: TimedRun,
 ): readonly SlowMember[] {
   const { name: interval, places = [], durationNs, occurrences = 1, startNs } = summary;
@@ -65,8 +60,8 @@ function slowIn(
     const others = medians.filter((peer) => peer.what === what && peer.member !== member);
     const exceeds = (ownNs: number, peerNs: number): boolean => ownNs >= Math.max(FACTOR * peerNs, peerNs + MARGIN_NS);
     if (!others.some((peer) => exceeds(p50Ns, peer.p50Ns))) return [];
-    const own = run.intervals.filter(({ name }) => name === interval);
-    const active = faults.flatMap((fault) => (own.some((one) => overlapNs(one, fault) > 0) ? fault.injection : []));
+    const own = new SpanSet(run.intervals.filter(({ name }) => name === interval));
+    const active = faults.flatMap((fault) => (own.overlaps(fault) ? fault.injection : []));
     if (!isLong && !active.some(({ consequence }) => consequence?.impaired?.includes(member))) return [];
     const distinct = [...new Map(active.map((one) => [`${one.fault} ${one.members}`, one])).values()];
     const explainedNs = ROUND_TRIPS * run.siteRttNs + sum(distinct.map((fault) => explainedBy(fault, member)));
@@ -82,7 +77,7 @@ function slowIn(
  * The latency that a fault on the network can add to the member's requests. Those to a member that is frozen, cut off
  * or down wait for the heal, which is no slowness either. A fault that states no consequence may be any of these.
  */
-function explainedBy({ members, consequence }: Injection, member: string): number {
+function explainedBy({ members, consequence }: TimedInjection["injection"], member: string): number {
   if (consequence === undefined) return members.length === 0 || members.includes(member) ? Infinity : 0;
   const { members: takenOut = [], clients = [], links } = consequence;
   if (takenOut.includes(member) || clients.includes(member)) return Infinity;

@@ -4,7 +4,7 @@
  */
 import { sum } from "../../base/sum.ts";
 import type { Stall } from "../model/episodes.ts";
-import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../model/operations.ts";
+import { OPERATION_CLASSES, type OperationClass, writesFirst } from "../model/operations.ts";
 import type { NamedIntervalSummary, Timeline } from "../model/samples.ts";
 import type { DisabledMembers } from "./disabled.ts";
 import { lengthOf, mainInterval, overlapNs, type Span } from "./intervals.ts";
@@ -19,7 +19,7 @@ const OUTAGES_MAX = 50;
 /** The errors of this long after a member's return are those of its return. */
 const RETURN_NS = 1e9;
 /** The writes come first, so that one of them stands for all classes that stall alike. */
-const CLASSES = OPERATION_CLASSES.toSorted((a, b) => Number(isRead(a)) - Number(isRead(b)));
+const CLASSES = OPERATION_CLASSES.toSorted(writesFirst);
 const ALIKE_SHARE = 0.9;
 
 interface ServedRun {
@@ -45,10 +45,6 @@ export function stallsOf(run: ServedRun): readonly Stall[] {
 
 function worstFirst(stalls: readonly Stall[]): readonly Stall[] {
   return stalls.toSorted((a, b) => b.unexplainedNs - a.unexplainedNs);
-}
-
-function isRead(what: OperationClass): boolean {
-  return OPERATIONS[what].request === "get";
 }
 
 function stallsThrough(member: string, what: OperationClass, run: ServedRun): readonly Stall[] {

@@ -3,7 +3,7 @@ import { getOrAdd } from "../../base/get-or-add.ts";
 import type { WatcherLag } from "../model/episodes.ts";
 import type { RunEvent } from "../model/events.ts";
 import { longestFailoverNs } from "../model/failover.ts";
-import { faultSpans, precedingFault } from "../model/fault-spans.ts";
+import { timedInjections } from "../model/fault-spans.ts";
 import type { DisabledMembers } from "./disabled.ts";
 import { type Interval, lengthOf, mainInterval, overlapNs, type Span } from "./intervals.ts";
 import { SpanSet } from "./span-set.ts";
@@ -62,9 +62,10 @@ export function watcherLagsOf(run: WatchedRun): readonly WatcherLag[] {
       );
     })
     .sort((a, b) => lengthOf([b.part]) - lengthOf([a.part]));
+  const heals = new Map(run.events.flatMap((one) => (one.kind === "fault-healed" ? [[one.atNs, one.fault]] : [])));
   const worst = new Map<boolean, WatcherLag>();
   for (const { member, wait, part } of candidates) {
-    const healed = healedAt(part, wait, run.events);
+    const healed = part.startNs > wait.startNs ? heals.get(part.startNs) : undefined;
     if (worst.has(healed !== undefined)) continue;
     // While the cluster commits nothing, its members cannot learn of the last commit.
     const outage = writeOutageIn(part);
@@ -86,19 +87,9 @@ export function watcherLagsOf(run: WatchedRun): readonly WatcherLag[] {
 
 /** A fault that has hit the member also explains its lag if the member can still serve, unless it is a mere delay. */
 function excusesOf(member: string, { members, events, disabled }: WatchedRun): SpanSet {
-  const spans = faultSpans(events);
-  const hits = events
-    .filter((event) => event.kind === "fault-injected")
-    .flatMap((injection, i) => {
-      const affected = affectedBy(injection);
-      const isHit = affected.includes(member) && !members.every((one) => affected.includes(one));
-      return isHit && !injection.onlyDelays ? { startNs: injection.atNs, endNs: spans[i]?.toNs ?? Infinity } : [];
-    });
+  const hits = timedInjections(events).filter(({ injection }) => {
+    const affected = affectedBy(injection);
+    return affected.includes(member) && !members.every((one) => affected.includes(one)) && !injection.onlyDelays;
+  });
   return new SpanSet([...disabled.timeOf(member).spans, ...hits]);
-}
-
-/** The fault whose heal began this part of the wait, if any. */
-function healedAt(part: Span, wait: Span, events: readonly RunEvent[]): string | undefined {
-  const preceding = part.startNs > wait.startNs ? precedingFault(events, part.startNs) : null;
-  return preceding?.step === "healed" && preceding.elapsedNs === 0 ? preceding.fault : undefined;
 }

@@ -24,6 +24,21 @@ export function faultSpans(events: readonly RunEvent[]): readonly FaultSpan[] {
   return spans.reverse();
 }
 
+/** An injection, and the time until its heal, which may be never. */
+export interface TimedInjection {
+  readonly injection: Extract<RunEvent, { kind: "fault-injected" }>;
+  readonly startNs: number;
+  readonly endNs: number;
+}
+
+/** Like `faultSpans`, for callers that need to know what each fault did. */
+export function timedInjections(events: readonly RunEvent[]): readonly TimedInjection[] {
+  const spans = faultSpans(events);
+  return events
+    .filter((event) => event.kind === "fault-injected")
+    .map((injection, i) => ({ injection, startNs: injection.atNs, endNs: spans[i]?.toNs ?? Infinity }));
+}
+
 /** When the last fault that has healed, or the silence of TCP after it, ends. Null if none has healed. */
 export function lastEffectNs(events: readonly RunEvent[]): number | null {
   const ends = events.flatMap((event) => (event.kind === "fault-healed" ? event.atNs + (event.silenceNs ?? 0) : []));

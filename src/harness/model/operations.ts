@@ -135,3 +135,8 @@ export const OPERATIONS: Readonly<Record<OperationClass, Operation>> = {
 
 /** The classes in table order. The load generator identifies a class by its index here. */
 export const OPERATION_CLASSES: readonly OperationClass[] = Object.keys(OPERATIONS) as OperationClass[];
+
+/** Orders the classes that write before those that only read. */
+export function writesFirst(a: OperationClass, b: OperationClass): number {
+  return Number(OPERATIONS[a].request === "get") - Number(OPERATIONS[b].request === "get");
+}

@@ -1,4 +1,5 @@
 /** Leaves out of an instance's silences the times in which it had a reason not to call the store. */
+import { partitionPoint } from "../../../base/partition-point.ts";
 import { lengthOf, type Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import { type AppRecord, recordsOfKind } from "../model/checks.ts";
@@ -21,13 +22,15 @@ export function unexplainedSilences(
 ): readonly Silence[] {
   if (silences.length === 0) return [];
   const stalled = new SpanSet(stalls);
-  const idle = [...timesBetweenHolds(records), ...waitsForLocks(records)];
+  const accounted = new SpanSet(unseen);
+  const idle = [...timesBetweenHolds(records), ...waitsForLocks(records)].sort((a, b) => a.startNs - b.startNs);
+  const firstFrom = (atNs: number): number => partitionPoint(idle, ({ startNs }) => startNs < atNs);
   return silences.flatMap((silence) => {
     // A stall of faultline alone only delays the calls.
     if (Math.min(stalled.sharedNs(silence), silence.pausedNs) > silence.marginNs) return [];
-    const excuses = idle.filter(({ startNs }) => startNs >= silence.startNs - LOOKBACK_NS && startNs < silence.endNs);
+    const excuses = idle.slice(firstFrom(silence.startNs - LOOKBACK_NS), firstFrom(silence.endNs));
     const callsPerNs = silence.missingCalls / lengthOf([silence]);
-    return new SpanSet([...excuses, ...unseen])
+    return new SpanSet([...excuses, ...accounted.partsIn(silence)])
       .gapsIn(silence)
       .filter((rest) => lengthOf([rest]) >= Math.min(REST_MIN_NS, lengthOf([silence])))
       .map((rest) => ({ ...silence, ...rest, missingCalls: callsPerNs * lengthOf([rest]) }));

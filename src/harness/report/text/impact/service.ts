@@ -3,7 +3,7 @@
 import type { CatchUp, Stall, WatcherLag } from "../../../model/episodes.ts";
 import { formatCount, formatDuration, formatShare } from "../../../model/format.ts";
 import { joinMetricName, WHOLE_RUN } from "../../../model/metric.ts";
-import { OPERATIONS } from "../../../model/operations.ts";
+import { OPERATIONS, writesFirst } from "../../../model/operations.ts";
 import {
   type IntervalSummary,
   type NamedIntervalSummary,
@@ -152,9 +152,7 @@ function sentThrough(place: PlaceSummary): readonly Omit<Sent, "durationNs">[] {
     label,
     ...countsOf(summary),
   });
-  const isRead = ({ class: name }: PlaceSummary["classes"][number]): number =>
-    Number(OPERATIONS[name].request === "get");
-  const classes = place.classes.toSorted((a, b) => isRead(a) - isRead(b));
+  const classes = place.classes.toSorted((a, b) => writesFirst(a.class, b.class));
   return [
     ...classes.map((one) => sent(one.class, OPERATIONS[one.class].label, one)),
     ...workloadEntries(place).map(([what, summary]) => sent(what, what, summary)),
