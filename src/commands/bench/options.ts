@@ -2,8 +2,10 @@
 
 import type { BenchTarget } from "../../harness/bench/target.ts";
 import { isExternal, type ProxyChoice, type Runtime } from "../../harness/model/plan.ts";
+import { PlanError } from "../../harness/plan/error.ts";
 import { formatTarget } from "../../harness/plan/target.ts";
 import { type AccessOptions, accessOf, targetOf } from "../../harness/run/launch/access.ts";
+import { whyEndpointsInsecure } from "../../harness/run/launch/security.ts";
 import type { LoadedPlan, PlanFileOptions } from "../../harness/run/plan-file.ts";
 import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
 import { choice, type Option, option, repeatable } from "../shared/option.ts";
@@ -57,6 +59,8 @@ export async function targetsOf(
   const targets = [];
   for (const name of options.targets ?? [null]) {
     const loaded = await load({ ...overrides, target: name === null ? null : targetOf(name, options) });
+    const insecure = whyEndpointsInsecure(loaded.plan);
+    if (insecure !== null) throw new PlanError(insecure);
     targets.push({ name: name ?? formatTarget(loaded.plan.target, loaded.registry.targets), ...loaded });
   }
   const hasExternal = targets.some(({ plan }) => isExternal(plan.target));

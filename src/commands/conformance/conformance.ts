@@ -116,6 +116,7 @@ async function conformance(options: Options, line: CommandLine<typeof OPTIONS>):
     extraSeed: options.extraSeed,
     rows,
     complete: completeRows(options),
+    only: options.only,
     profile: options.profile,
     keyPrefix: options.prefix,
     loadMs: options.duration,

@@ -56,7 +56,8 @@ export function tagsOf({ kubernetes, clusterWide, slow }: Row): readonly string[
   return [kubernetes && "kubernetes", clusterWide && "cluster-wide", slow && "slow"].filter((tag) => tag !== undefined);
 }
 
-function namesOf(row: Row): readonly string[] {
+/** The names by which `--only` and `--skip` select the row. */
+export function namesOf(row: Row): readonly string[] {
   const inherited = row.original === undefined ? [] : [row.original.id, groupOf(row.original)];
   return [row.id, groupOf(row), ...tagsOf(row), ...inherited];
 }
@@ -66,7 +67,7 @@ export function completeRows({ powerLoss, gateway }: Selection): readonly Row[] 
   return (gateway ? ROWS_WITH_GATEWAY : ROWS).filter((row) => powerLoss || row !== POWER_LOSS_ROW);
 }
 
-/** The rows to run. Throws `RunError` for an unknown name, and if no row is left. */
+/** The rows to run. Throws `RunError` for an unknown name, and if a requested test or every row is left out. */
 export function selectRows(selection: Selection): readonly Row[] {
   const { only, skip = [], powerLoss, gateway } = selection;
   const known = [...new Set(ROWS_WITH_GATEWAY.flatMap(namesOf))];
@@ -82,6 +83,8 @@ export function selectRows(selection: Selection): readonly Row[] {
   const isIn = (row: Row, names: readonly string[]): boolean => namesOf(row).some((name) => names.includes(name));
   const rows = completeRows(selection).filter((row) => (only === undefined || isIn(row, only)) && !isIn(row, skip));
   if (rows.length === 0) throw new RunError("--only and --skip leave no row to test", "usage");
+  if (powerLoss && !rows.includes(POWER_LOSS_ROW))
+    throw new RunError(`--power-loss has no effect, because --only or --skip leaves out ${POWER_LOSS_ROW.id}`, "usage");
   return withPrerequisites(rows);
 }
 

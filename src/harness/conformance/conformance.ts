@@ -21,7 +21,7 @@ import { type Deviation, type Profile, traitsOf } from "../model/store-traits.ts
 import { mustKeepPromises, whyPromisesLess } from "../plan/concessions.ts";
 import { evidenceOfFailure, Series, type SeriesContext } from "../run/series/series.ts";
 import { RUN_FILES } from "../stored/run-files.ts";
-import { withPrerequisites } from "./catalogue.ts";
+import { namesOf, withPrerequisites } from "./catalogue.ts";
 import { cutShortWarning } from "./cut-short.ts";
 import { type Declarations, falseLacks, observedDeclarations } from "./declarations.ts";
 import { buildOf } from "./differential/build.ts";
@@ -58,6 +58,8 @@ interface ConformanceOptions extends SubjectOptions {
   /** The rows to run, and those of a complete run. */
   readonly rows: readonly Row[];
   readonly complete: readonly Row[];
+  /** The rows, groups and tags that the user has selected by name. */
+  readonly only?: readonly string[] | undefined;
   /** The profile that decides the outcome, if the user has named one. Default: each target's own. */
   readonly profile?: Profile | undefined;
   /** How long each guarantee is tested under load. */
@@ -143,7 +145,7 @@ export async function testConformance(options: ConformanceOptions, context: Seri
     targets.push({ ...final, ...(differential && { differential }), ...(extraDifferential && { extraDifferential }) });
     evidence.push(...evidenceOfConcessions(target, options.against));
     const ofTarget = evidenceOfTarget(final, options.targets.length > 1);
-    evidence.push(...ofTarget);
+    evidence.push(...ofTarget, ...evidenceOfNames(final, options));
     if (options.profile === "kubernetes" && options.against === undefined)
       evidence.push(...evidenceOfAnswer(final, ofTarget));
     evidence.push(...differentials.flatMap((one) => evidenceOfDifferential(target.name, one, one !== differential)));
@@ -231,6 +233,26 @@ function evidenceOfQuota(subject: string, { nearQuota }: Subject): readonly Evid
   return [{ subject, kind: "inconclusive", cause: "near-quota", summary: `The test ended early: ${nearQuota.reason}` }];
 }
 
+const SELECTION_ADVICE = "Select rows that apply to the store and belong to its profile. `--list` shows all rows.";
+
+/** A name under `--only` is a request, so other rows that pass do not make up for it if none of its rows applies. */
+function evidenceOfNames(
+  { target, rows, inapplicable = [] }: TargetConformance,
+  { only = [], rows: selected }: ConformanceOptions,
+): readonly Evidence[] {
+  // Without any row, the evidence of the target has this doubt already.
+  if (rows.length === 0) return [];
+  return [...new Set(only)].flatMap((name): readonly Evidence[] => {
+    const ids = selected.filter((row) => namesOf(row).includes(name)).map(({ id }) => id);
+    const first = inapplicable.find(({ id }) => ids.includes(id));
+    if (first === undefined || rows.some(({ id }) => ids.includes(id))) return [];
+    const subject = `${name} on ${target}`;
+    const summary = `${subject} is not tested: ${first.reason}`;
+    const advice = "Remove that name from `--only`, or test a target to which its rows apply.";
+    return [{ subject, kind: "inconclusive", cause: "no-result", summary, advice }];
+  });
+}
+
 /** The evidence of each row, and one piece under the target's own name. `isOneOfMany` adds that name to the rows'. */
 export function evidenceOfTarget(result: TargetConformance, isOneOfMany: boolean): readonly Evidence[] {
   const { target: subject, profile, rows, crashed } = result;
@@ -241,7 +263,11 @@ export function evidenceOfTarget(result: TargetConformance, isOneOfMany: boolean
       ...evidence,
     })),
   );
-  const own = (kind: Evidence["kind"], text: string, facts: Pick<Evidence, "failures"> = {}): readonly Evidence[] => [
+  const own = (
+    kind: Evidence["kind"],
+    text: string,
+    facts: Pick<Evidence, "failures" | "advice"> = {},
+  ): readonly Evidence[] => [
     ...ofRows,
     ...cutShortWarning(ofRows, "unchanged-row"),
     ...falseLacks(subject, result.lacks ?? [], rows),
@@ -251,11 +277,12 @@ export function evidenceOfTarget(result: TargetConformance, isOneOfMany: boolean
     const failures = failuresIn(ofRows.filter(({ kind }) => kind === "crash"));
     return own("crash", `${crashed.join(", ")} crashed`, { failures });
   }
-  if (rows.length === 0) return own("inconclusive", "no selected row applies to it");
+  const untested = (text: string): readonly Evidence[] => own("inconclusive", text, { advice: SELECTION_ADVICE });
+  if (rows.length === 0) return untested("no selected row applies to it");
   const relevant = rows.filter(({ profiles }) => profiles.includes(profile));
-  if (relevant.length === 0) return own("inconclusive", `no selected row belongs to the profile ${profile}`);
+  if (relevant.length === 0) return untested(`no selected row belongs to the profile ${profile}`);
   if (relevant.every(({ exemption }) => ["lack", "optional", "previous-build"].includes(exemption?.kind ?? "")))
-    return own("inconclusive", "it lacks or fails every selected row, so nothing was shown to work");
+    return untested("it lacks or fails every selected row, so nothing was shown to work");
   const hasKnownCrash = rows.some(({ exited }) => exited !== undefined);
   return own("pass", `no member was seen to crash${hasKnownCrash ? ", except through a known bug" : ""}`);
 }

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { isSeq, parseDocument } from "yaml";
 import type { Cell } from "../model/capacity.ts";
-import type { Plan } from "../model/plan.ts";
+import { isExternal, type Plan } from "../model/plan.ts";
 import { PlanError } from "./error.ts";
 import { splitSetting } from "./settings.ts";
 
@@ -61,14 +61,42 @@ export async function loadGrid<Loaded extends { readonly plan: Plan }>(
   const all: (Loaded & { readonly cell: Cell })[] = [];
   for (const cell of cellsOf(varied)) {
     const loaded = await load(settingsOfCell(cell));
-    const same = all.find((one) =>
-      loaded.some(({ plan }) => isDeepStrictEqual(one.plan, { ...plan, seed: one.plan.seed })),
-    );
+    const same = all.find((one) => loaded.some(({ plan }) => isDeepStrictEqual(effectOf(one.plan), effectOf(plan))));
     if (same !== undefined) {
       const [a, b] = [same.cell, cell].map((one) => settingsOfCell(one).join(" "));
-      throw new PlanError(`--vary: ${a} and ${b} give the same plan; does another option override the setting?`);
+      const cause =
+        isExternal(same.plan.target) && isOfLaunch(same.cell, cell)
+          ? "cannot differ on a cluster that is already running; vary the load, or let faultline launch the cluster"
+          : "give the same plan; does another option override the setting?";
+      throw new PlanError(`--vary: ${a} and ${b} ${cause}`);
     }
     all.push(...loaded.map((one) => ({ ...one, cell })));
   }
   return all;
+}
+
+/** The keys of a plan that apply only to members that faultline launches. */
+const LAUNCH_KEYS: readonly string[] = [
+  "members",
+  "flags",
+  "env",
+  "resources",
+  "logLevel",
+  "peerTls",
+  "clientTls",
+  "runtime",
+  "proxy",
+] satisfies readonly (keyof Plan)[];
+
+/** The part of a plan that can make its runs differ from those of another combination. */
+function effectOf(plan: Plan): Readonly<Record<string, unknown>> {
+  const ignored = ["seed", ...(isExternal(plan.target) ? LAUNCH_KEYS : [])];
+  return Object.fromEntries(Object.entries(plan).filter(([key]) => !ignored.includes(key)));
+}
+
+/** Whether two combinations differ in a setting of the members' launch. */
+function isOfLaunch(a: Cell, b: Cell): boolean {
+  return Object.keys(a).some(
+    (path) => a[path] !== b[path] && LAUNCH_KEYS.some((key) => `${path}.`.startsWith(`${key}.`)),
+  );
 }

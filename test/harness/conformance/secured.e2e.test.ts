@@ -77,11 +77,26 @@ test("a store that checks neither certificates nor tokens fails each kind of row
   assert.deepEqual([code, crashed], [2, ["n1"]]);
 });
 
+test("a row or group that --only names is inconclusive if it does not apply to the store", async () => {
+  const { code, outcome } = await conformance(targetFile("plain", {}), "range.key,tls,token.forged");
+  assert.deepEqual(
+    outcome.reasons.map(({ summary }) => summary.replace(/ on .*\.yaml/, "")),
+    [
+      "tls is not tested: the target file has no argumentsFor.tls",
+      "token.forged is not tested: the target file has no argumentsFor.jwt",
+    ],
+  );
+  assert.equal(code, 3);
+});
+
+/** Leaves two of the slow rows: `lease.renewal`, which applies to every store, and `token.expired`. */
+const SLOW_BUT_TWO = "cluster-wide,lease.expiry";
+
 test("a file without the arguments keeps its verdict, unless the user's previous file had them", async () => {
   const plain = targetFile("plain", {});
-  const { code, inapplicable, verdicts } = await conformance(plain, "range.key,token.forged");
+  const { code, inapplicable, verdicts } = await conformance(plain, "slow", "--skip", SLOW_BUT_TWO);
   assert.equal(code, 0);
-  assert.deepEqual(inapplicable, [{ id: "token.forged", reason: "the target file has no argumentsFor.jwt" }]);
+  assert.deepEqual(inapplicable, [{ id: "token.expired", reason: "the target file has no argumentsFor.jwt" }]);
   assert.doesNotMatch(verdicts.flatMap(({ untested }) => untested).join(), /tls|token/);
 
   const gated = await conformance(plain, "token", "--against", targetFile("last", { jwt: ETCD_ARGUMENTS.jwt }));

@@ -1,7 +1,7 @@
 /** `--set` and the grid of `--vary`: paths, errors, consent, and plans that were stored. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { addVaried, loadGrid } from "../../../src/harness/plan/grid.ts";
+import { addVaried, loadGrid, type Varied } from "../../../src/harness/plan/grid.ts";
 import { planText } from "../../../src/harness/plan/plan.ts";
 import { settingTexts } from "../../../src/harness/plan/settings.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
@@ -95,6 +95,21 @@ test("--vary splits its values as a YAML list", () => {
   assert.deepEqual(addVaried({}, "flags={a: 1, b: 2},null"), { flags: ["{a: 1, b: 2}", "null"] });
   for (const text of ["members", "members=", "members=1,,2", "members=1],[2", "seed=1,2", "keys.count=1"])
     assert.equal(typeof addVaried({ "keys.count": [2] }, text), "string", text);
+});
+
+test("on a running cluster, only the load can be varied", async () => {
+  const text = "name: mine\nphases: [{ name: a, open: { ratePerSecond: 9 }, duration: 5s, mix: { put: 1 } }]";
+  const grid = (varied: Varied) =>
+    loadGrid(varied, async (set) => [{ plan: await load(set, { target: "endpoints=127.0.0.1:1" }, text) }]);
+  assert.equal((await grid({ "keys.count": [1, 2] })).length, 2);
+  for (const varied of [
+    { members: [1, 3] },
+    { "flags.snapshot-count": [10, 20], "keys.count": [1, 2] },
+    { "resources.cpus": [1, 2] },
+    { logLevel: ["info", "debug"] },
+    { peerTls: ["false", "true"] },
+  ])
+    await assert.rejects(grid(varied), /cannot differ on a cluster that is already running/, JSON.stringify(varied));
 });
 
 test("combinations that give the same plan are refused", async () => {
