@@ -80,7 +80,7 @@ export class DivisionTallies {
       tallies.at(this.#division, index).add(request, isStalled);
       if (!showsOutages) continue;
       tallies.acknowledged.add(name, phase, outcome === "ok", endNs);
-      tallies.acknowledged.addFlight(name, outcome === "ok", fromNs, endNs);
+      tallies.acknowledged.addFlight(name, member, outcome === "ok", fromNs, endNs);
     }
     const first = this.#division.intervalOf(intendedNs, intendedNs, request.phase);
     // An error counts against the hit side even before the fault is fully in place.
@@ -96,7 +96,7 @@ export class DivisionTallies {
       for (let i = first; i <= Math.max(index, this.#division.latestAt(endNs)); i++) {
         const during = this.#division.intervals[i] as Interval;
         if (during.phase === phase)
-          this.#sideOutages.of(during, member)?.addFlight(name, outcome === "ok", fromNs, endNs);
+          this.#sideOutages.of(during, member)?.addFlight(name, member, outcome === "ok", fromNs, endNs);
       }
     }
     const tally = this.total.at(this.#division, index);
@@ -266,7 +266,7 @@ export class DivisionTallies {
     for (const tallies of all) tallies.at(this.#division, index).of(name).addDropped(count, isStalled);
     for (const acknowledged of [...all.map((one) => one.acknowledged), this.#sideOutages.of(interval, member)]) {
       acknowledged?.add(name, interval.phase, false, startNs);
-      acknowledged?.addFlight(name, false, startNs, endNs);
+      acknowledged?.addFlight(name, member, false, startNs, endNs);
     }
     this.#sideTally(index, member, startNs, Infinity)?.of(name).addDropped(count, isStalled);
     return true;

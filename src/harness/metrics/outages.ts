@@ -22,9 +22,10 @@ type Subject = OperationClass | "writes" | "requests";
 const FAILURES_APART_NS = 1e6;
 /**
  * This many failures after the last success, over this long, show an outage that had not ended. Fewer may just have
- * gone to a member that was down while the others served.
+ * gone to a member that was down while the others served, so they show one only if they went to most of the members.
  */
 const UNENDED_FAILURES = 8;
+const UNENDED_FAILURES_MIN = 2;
 const UNENDED_MIN_NS = 250e6;
 /** More than enough waits to add up to a long one. */
 const WAITS_KEPT = 16;
@@ -77,14 +78,21 @@ interface ClassAcknowledgements {
   /** When requests were in flight that then succeeded after a wait, and those that failed. They are not settled. */
   waits: Span[];
   failures: Span[];
-  /** The latest starts of failed requests, in ascending order. */
-  readonly lastFailedNs: number[];
+  /** The failed requests that started last, in the order of their starts. */
+  readonly lastFailed: Failure[];
+}
+
+interface Failure {
+  readonly member: string;
+  readonly startNs: number;
 }
 
 /** Takes the completion times of successful open-loop operations, and keeps the gaps that may be an outage. */
 export class Acknowledgements {
   readonly #byClass = new Map<OperationClass, ClassAcknowledgements>();
   readonly #gaps = new Map<Subject, Gaps>();
+  /** The members to which requests went. */
+  readonly #members = new Set<string>();
 
   add(name: OperationClass, phase: Phase, isOk: boolean, endNs: number): void {
     const own = this.#of(name);
@@ -93,21 +101,19 @@ export class Acknowledgements {
   }
 
   /** Notes for how long a request was in flight. A dropped request is a failure. */
-  addFlight(name: OperationClass, isOk: boolean, startNs: number, endNs: number): void {
+  addFlight(name: OperationClass, member: string, isOk: boolean, startNs: number, endNs: number): void {
+    this.#members.add(member);
     if (isOk && endNs - startNs < LONG_WAIT_MIN_NS) return;
-    const { waits, failures, lastFailedNs } = this.#of(name);
+    const { waits, failures, lastFailed } = this.#of(name);
     const spans = isOk ? waits : failures;
     const last = spans.at(-1);
     const reachNs = isOk ? 0 : FAILURES_APART_NS;
     if (last === undefined || startNs < last.startNs || startNs > last.endNs + reachNs) spans.push({ startNs, endNs });
     else if (endNs > last.endNs) spans[spans.length - 1] = { startNs: last.startNs, endNs };
     if (isOk) return;
-    lastFailedNs.splice(
-      partitionPoint(lastFailedNs, (atNs) => atNs <= startNs),
-      0,
-      startNs,
-    );
-    if (lastFailedNs.length > UNENDED_FAILURES) lastFailedNs.shift();
+    const position = partitionPoint(lastFailed, (one) => one.startNs <= startNs);
+    lastFailed.splice(position, 0, { member, startNs });
+    if (lastFailed.length > UNENDED_FAILURES) lastFailed.shift();
   }
 
   /** Reduces the time up to `untilNs` to its longest gaps. Every request that began by then must have been added. */
@@ -190,7 +196,8 @@ export class Acknowledgements {
     }
     const unended = gaps.unendedAt(
       last.endNs,
-      this.#classesOf(subject).flatMap(({ lastFailedNs }) => lastFailedNs),
+      this.#classesOf(subject).flatMap(({ lastFailed }) => lastFailed),
+      this.#members.size,
     );
     const isUnended = unended !== null && wanted.overlaps(unended);
     return { outage: longest.endNs === 0 ? null : longest, idleNs, isUnended };
@@ -228,7 +235,7 @@ export class Acknowledgements {
       count: 0,
       waits: [],
       failures: [],
-      lastFailedNs: [],
+      lastFailed: [],
     }));
   }
 
@@ -339,10 +346,12 @@ class Gaps {
   }
 
   /** The outage that had not ended when the load did, at `endNs`; null if there was none. */
-  unendedAt(endNs: number, lastFailedNs: readonly number[]): Span | null {
+  unendedAt(endNs: number, lastFailed: readonly Failure[], memberCount: number): Span | null {
     if (this.#nextNs !== undefined || endNs - this.#lastNs < UNENDED_MIN_NS) return null;
-    const needed = this.#lastNs === -Infinity ? 1 : UNENDED_FAILURES;
-    const failedSince = lastFailedNs.filter((startNs) => startNs >= this.#lastNs);
+    const failedSince = lastFailed.filter(({ startNs }) => startNs >= this.#lastNs);
+    const isOfMost = new Set(failedSince.map(({ member }) => member)).size > memberCount / 2;
+    const neededAfterSuccess = isOfMost ? UNENDED_FAILURES_MIN : UNENDED_FAILURES;
+    const needed = this.#lastNs === -Infinity ? 1 : neededAfterSuccess;
     return failedSince.length >= needed ? { startNs: this.#lastNs, endNs } : null;
   }
 

@@ -147,6 +147,14 @@ test("a member that is down at the end of the load leaves only its own outage un
   );
 });
 
+test("a few failures at the end of a sparse load show an unended outage, unless they all went to a minority", () => {
+  const sparse = (members: string[]) => ({ every: 2, serve: failing(members, [26, END]) });
+  const unended = /^inconclusive [\d.]+: the outage had not ended when the load did$/;
+  assert.match(resultOf(sparse(MEMBERS), "put.run.outage", 9), unended);
+  assert.match(resultOf(sparse(["n3"]), "put@n3.run.outage", 9), unended);
+  assert.match(resultOf(sparse(["n3"]), "put.run.outage", 9), /^met/);
+});
+
 test("a previous build without an outage is compared with its idle gaps, in every interval", () => {
   const samples = scripted({ every: 0.5, events: delay(15, 25) });
   const levels = serviceLevelsOf(samples, { clients: { deadlineMs: 2000 }, keys: {} });
