@@ -218,6 +218,17 @@ test("the write outage names its fault, and a metric that has its value", () => 
   assert.match(writeOutageText(run({ serve: failing(MEMBERS, 12, 13.5) })), /from 12.0 s$/, "a healthy failover");
 });
 
+test("the write outage says that it had not ended, and leaves out no fault in silence", () => {
+  assert.match(writeOutageText(run({ serve: failing(MEMBERS, 50, 1000) })), /^at least [\d.]+ s without an /);
+  const samples = run({ serve: failing(MEMBERS, 12, 24) });
+  const during = (...faults: string[]) => {
+    const faultOutages = faults.map((name) => ({ ...samples.outage, fault: name }));
+    return writeOutageText({ ...samples, overview: { ...samples.overview, faultOutages } });
+  };
+  assert.match(during("a", "b", "c"), /, during a, b and c \(/);
+  assert.match(during("a", "b", "c", "d"), /, during a, b and 2 more \(/);
+});
+
 test("elections beyond a healthy failover name their interval and their metric", () => {
   const textOf = (...times: number[]): string | null => {
     const elections = times.map((at, i) => ({ atNs: at * S, kind: "leader", member: "n2", term: i + 3 }));

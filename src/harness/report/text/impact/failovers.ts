@@ -15,14 +15,14 @@ import { nameForThresholds, whenText } from "./context.ts";
 const NOTABLE_OUTAGE_NS = 2e9;
 /** The share of an outage that may precede a heal which caused it, since a heal is recorded once it is complete. */
 const BEFORE_HEAL_MAX = 0.1;
-const FAULT_NAMES_MAX = 2;
+const FAULT_NAMES_MAX = 3;
 
 /** The longest time without an acknowledged write from the first fault on; null if the run has none. */
 export function writeOutageText(samples: Samples): string | null {
   const { outage, total, electionTimeoutNs } = samples;
   if (outage === null) return null;
   const { startNs, endNs } = outage;
-  const text = `${formatDuration(endNs - startNs)} without an acknowledged write on any member, from ${(startNs / 1e9).toFixed(1)} s`;
+  const text = `${isUnended(outage, samples) ? "at least " : ""}${formatDuration(endNs - startNs)} without an acknowledged write on any member, from ${(startNs / 1e9).toFixed(1)} s`;
   if (electionTimeoutNs === undefined) return text;
   if (endNs - startNs < Math.min(CAMPAIGN_ELECTIONS * electionTimeoutNs, NOTABLE_OUTAGE_NS)) return text;
   // No metric covers all writes. Each kind's outage contains this one, so the shortest comes closest.
@@ -32,6 +32,14 @@ export function writeOutageText(samples: Samples): string | null {
   );
   const metric = what === undefined ? "" : ` (${joinMetricName({ what, where: WHOLE_RUN, measure: "outage" })})`;
   return text + causeText(outage, samples) + metric;
+}
+
+/** Whether the writes were still failing when their load ended, and the outage reaches that end. */
+function isUnended({ endNs }: Span, { stretches = [] }: Samples): boolean {
+  const last = stretches.findLast(({ unendedOutages = [] }) =>
+    OPERATION_CLASSES.some((one) => OPERATIONS[one].request !== "get" && unendedOutages.includes(one)),
+  );
+  return last !== undefined && endNs >= last.startNs + last.durationNs;
 }
 
 /** ", during cut" or ", after cut". Empty if the outage is in no interval. */
@@ -48,7 +56,10 @@ function causeText({ startNs, endNs }: Span, samples: Samples): string {
   });
   if (calm !== undefined && faults.every((fault) => calm.name === `after-${fault}`))
     return `,${whenText(calm.name, samples)}`;
-  return faults.length === 0 ? "" : `, during ${faults.slice(0, FAULT_NAMES_MAX).join(" and ")}`;
+  if (faults.length === 0) return "";
+  const shown = faults.slice(0, FAULT_NAMES_MAX - 1);
+  const names = faults.length > FAULT_NAMES_MAX ? [...shown, `${faults.length - shown.length} more`] : faults;
+  return `, during ${[names.slice(0, -1).join(", "), names.at(-1)].filter(Boolean).join(" and ")}`;
 }
 
 /** Null if there was no election. */
