@@ -180,7 +180,7 @@ function silenceText({ app }: Scope): string | null {
   const silences = app?.instances.flatMap(({ instance, silence }) => (silence ? { instance, ...silence } : [])) ?? [];
   const [worst] = silences.sort((a, b) => b.ns - a.ns);
   if (worst === undefined) return null;
-  return `calls may have failed inside ${worst.instance}, which sent about ${formatCount(worst.missingCalls)} fewer in ${formatRoughDuration(worst.ns)} while a connection was refused or hung`;
+  return `calls may have failed inside ${worst.instance}, which completed about ${formatCount(worst.missingCalls)} fewer in ${formatRoughDuration(worst.ns)} while a connection was refused or hung`;
 }
 
 /** An instance without a connection really has no success, but one that hides its calls may have any number. */

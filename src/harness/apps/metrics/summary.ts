@@ -24,7 +24,7 @@ import { agesIn, NOTABLE_WAIT_NS } from "./waits.ts";
 const PERIODS_SHOWN_MAX = 100;
 /** Failures that are closer together are shown as one period. */
 const FAILURES_GAP_NS = 1e9;
-const SILENT = "sent fewer calls while a connection was refused or hung";
+const SILENT = "completed fewer calls while a connection was refused or hung";
 
 export interface MeasuredViews {
   /** The times in which keys under the prefix changed. */

@@ -20,6 +20,8 @@ interface Outage {
   pause: Span | null;
   /** The longest pause that a failure has followed. */
   backoffNs: number;
+  /** The longest pause after any of its failures, however short. Null until the instance has tried again. */
+  retryPauseNs: number | null;
 }
 
 /**
@@ -30,6 +32,9 @@ export class OutageFinder {
   readonly #found: (outage: Wait) => void;
   #waiting = 0;
   #outage: Outage | null = null;
+  #lastSuccessNs: number | null = null;
+  /** The longest pause that the instance has made after a success. */
+  #idleNs = 0;
 
   constructor(found: (outage: Wait) => void) {
     this.#found = found;
@@ -42,9 +47,13 @@ export class OutageFinder {
       // A pause must not make a long outage out of calls that each waited only briefly.
       const isRetry = pauseNs <= Math.min(RETRY_PAUSE_NS, outage.lastEndNs - outage.startNs);
       const mayBeFailing = outage.hasFailed && outage.pause === null && pauseNs <= FAILING_PAUSE_NS;
-      if (!isRetry && mayBeFailing) outage.pause = { startNs: outage.lastEndNs, endNs: atNs };
+      if (this.#isBackoff(outage, pauseNs)) outage.backoffNs = Math.max(outage.backoffNs, pauseNs);
+      else if (!isRetry && mayBeFailing) outage.pause = { startNs: outage.lastEndNs, endNs: atNs };
       else if (!isRetry) this.#close(outage.lastEndNs);
+      if (outage.hasFailed) outage.retryPauseNs = Math.max(outage.retryPauseNs ?? 0, pauseNs);
     }
+    if (outage === null && this.#lastSuccessNs !== null)
+      this.#idleNs = Math.max(this.#idleNs, atNs - this.#lastSuccessNs);
     this.#waiting++;
     this.#outage ??= outageFrom(atNs);
   }
@@ -52,6 +61,7 @@ export class OutageFinder {
   ended(atNs: number, outcome: "ok" | "failed" | "cancelled"): void {
     this.#waiting--;
     if (outcome === "ok") {
+      this.#lastSuccessNs = atNs;
       this.#close(atNs);
       if (this.#waiting > 0) this.#outage = outageFrom(atNs);
     } else if (this.#outage !== null) {
@@ -64,6 +74,7 @@ export class OutageFinder {
 
   /** Ends the outage with the instance's process or with the observation. The open calls get no `ended`. */
   stop(atNs: number, cause: "exit" | "end-of-run"): void {
+    this.#lastSuccessNs = null;
     const outage = this.#outage;
     if (outage === null) return;
     const endNs = this.#waiting > 0 ? atNs : outage.lastEndNs;
@@ -72,6 +83,15 @@ export class OutageFinder {
     const goesOn = this.#waiting > 0 || isRetryDue;
     this.#close(endNs, cause === "end-of-run" && goesOn && endNs - outage.startNs >= NOTABLE_WAIT_NS);
     this.#waiting = 0;
+  }
+
+  /**
+   * Whether a pause continues the backoff of the earlier retries, so that it counts even if the next call succeeds. A
+   * periodic instance pauses as long after a success, and one that has given up pauses for much longer than before.
+   */
+  #isBackoff({ retryPauseNs, pause }: Outage, pauseNs: number): boolean {
+    if (retryPauseNs === null || pause !== null) return false;
+    return pauseNs > Math.max(RETRY_PAUSE_NS, 2 * this.#idleNs) && pauseNs <= RETRY_PAUSE_NS + 2 * retryPauseNs;
   }
 
   #close(endNs: number, isUnended = false): void {
@@ -84,7 +104,7 @@ export class OutageFinder {
 }
 
 function outageFrom(atNs: number): Outage {
-  return { startNs: atNs, lastEndNs: atNs, hasFailed: false, pause: null, backoffNs: 0 };
+  return { startNs: atNs, lastEndNs: atNs, hasFailed: false, pause: null, backoffNs: 0, retryPauseNs: null };
 }
 
 /** For each of `slices`, which are disjoint and sorted by time, the highest age that any of `waits` reached in it. */

@@ -270,6 +270,25 @@ test("an outage lasts while calls wait or fail, and neither idle time nor anothe
   );
 });
 
+test("an outage includes the backoff before the retry that succeeds, but not a periodic client's usual pause", () => {
+  const outage = (step: number, failures: number[], success: number) =>
+    run((script) => {
+      script.every(step, 1, 10.5, (at) => script.call(at, 0.01));
+      for (const at of failures) script.call(at, 0.01, "unserved");
+      script.call(success, 0.01);
+    }).seconds("cut.call-outage");
+  deepEqual(
+    {
+      doubling: outage(0.1, [11, 12, 14, 18], 26),
+      beyondTenSeconds: outage(0.1, [11, 13, 17, 25], 41),
+      constant: outage(0.1, [11, 14, 17], 20),
+      periodic: outage(3, [13, 16], 19),
+      givenUp: outage(0.1, [11, 12, 13], 21),
+    },
+    { doubling: 15.01, beyondTenSeconds: 30.01, constant: 9.01, periodic: 3.01, givenUp: 2.01 },
+  );
+});
+
 test("a wait belongs to the fault in full, and to the time before and after it only in part", () => {
   const { seconds, value } = run((script) => script.call(1, 0.001).call(9.9, 25.1, "timeout"));
   const outages = ["steady", "cut", "after-cut", "healthy", "run"].map((where) => seconds(`${where}.call-outage`));
@@ -331,12 +350,18 @@ test("steady calls that thin out while a connection is refused are stated, and m
     "call-max < 1s",
   ]) {
     for (const where of ["cut", "run"])
-      match(threshold(`${where}.${text}`), /^inconclusive: .*may have failed inside w-n1, which sent about 6\d fewer/);
+      match(
+        threshold(`${where}.${text}`),
+        /^inconclusive: .*may have failed inside w-n1, which completed about 6\d fewer/,
+      );
     for (const where of ["steady", "after-cut"]) match(threshold(`${where}.${text}`), /^met/);
   }
   match(threshold("cut.call-rate > 5/s"), /^met/);
   match(threshold("cut.call-rate > 9/s"), /^missed/);
-  match(lines().join(), /^calls: w-n1 sent about 6\d calls fewer than usual in 19.\d s during cut, while a connection/);
+  match(
+    lines().join(),
+    /^calls: w-n1 completed about 6\d calls fewer than usual in 19.\d s during cut, while a connection/,
+  );
   const moved = run((script) => thinning(refusedByN2(script), () => true));
   deepEqual([moved.threshold("run.call-errors < 1%").slice(0, 3), moved.lines()], ["met", []]);
 });

@@ -63,7 +63,7 @@ const KINDS: Readonly<Record<StatedSymptom, Kind>> = {
     measure: "call-rate",
     sizeOf: ({ silence }) => silence?.missingCalls ?? 0,
     text: (found) =>
-      `${whoText(found)} sent about ${plural(sum(found.affected.map(KINDS.silence.sizeOf)), "call")} fewer than usual in ${waitText(found, ({ silence }) => silence)}, while a connection was refused or hung, so calls may have failed inside the client`,
+      `${whoText(found)} completed about ${plural(sum(found.affected.map(KINDS.silence.sizeOf)), "call")} fewer than usual in ${waitText(found, ({ silence }) => silence)}, while a connection was refused or hung, so calls may have failed inside the client`,
   },
   lag: {
     label: "view",
