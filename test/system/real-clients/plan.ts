@@ -36,11 +36,12 @@ export const CLIENTS: readonly Client[] = [
   { label: "faultline", app: "own", command: [process.execPath, "caller.mjs", "faultline"], isPinned: true },
 ];
 
-export const FAULTS: Readonly<Record<string, object>> = {
-  kill: { member: "leader" },
-  pause: { member: "leader" },
-  partition: { isolate: "leader" },
-  "rolling-restart": {},
+export const FAULTS: Readonly<Record<string, { readonly settings: object; readonly seconds: number }>> = {
+  kill: { settings: { member: "leader" }, seconds: 8 },
+  pause: { settings: { member: "leader" }, seconds: 8 },
+  partition: { settings: { isolate: "leader" }, seconds: 8 },
+  // npm's etcd3 avoids a member for 5 s after its restart, and should have the first one back when the last one stops.
+  "rolling-restart": { settings: {}, seconds: 12 },
 };
 
 /** Each has a limit that no run can miss, so a threshold that is not met shows that no other could have been. */
@@ -63,6 +64,7 @@ export interface Setting {
 
 /** The calls of all instances together begin at the same rate for every client. */
 export function planOf({ target, request, fault, retries }: Setting, goProgram: string): object {
+  const { settings, seconds } = FAULTS[fault];
   return {
     name: `clients-${fault}-retries-${retries}`,
     target,
@@ -84,8 +86,8 @@ export function planOf({ target, request, fault, retries }: Setting, goProgram: 
         ready: { line: '"error": ?null' },
       };
     }),
-    phases: [{ name: "steady", duration: "18s" }],
-    faults: [{ [fault]: FAULTS[fault], at: "4s", duration: "8s" }],
+    phases: [{ name: "steady", duration: `${seconds + 12}s` }],
+    faults: [{ [fault]: settings, at: "6s", duration: `${seconds}s` }],
     thresholds: CLIENTS.flatMap(({ app }) =>
       Object.entries(LIMITS).map(([measure, limit]) => `${app}.run.${measure} ${limit}`),
     ),
