@@ -26,6 +26,7 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   "src/harness/checks/admin.ts": "is the check of one fault, and sees only the plan",
   "src/harness/diagnosis/triggers.ts": "finds an upgrade in a stored plan, without a registry",
   "src/harness/report/text/later-builds.ts": "finds the upgrades in a stored plan, without a registry",
+  "src/harness/metrics/method.ts": "finds a nemesis in a stored plan, without a registry",
   "src/harness/model/api-rows.ts": "lists the rows of conformance, such as maintenance.defragment",
   "src/harness/model/old-spellings.ts": "lists what earlier releases spelled differently, which never grows",
   "src/harness/model/roles.ts": "lists the commands of target files",

@@ -56,9 +56,13 @@ test("throttling excuses no throughput above the planned rate, no upper limit an
     "request.run.throughput > 300/s",
     "put@n2.run.throughput > 101/s",
     "request.run.throughput < 50/s",
-    "request.run.outage < 1ms",
   ])
     assert.equal(gated(THROTTLED, text).verdict, "missed", text);
+  const interrupted = stalled(30, {
+    serve: ({ dueNs }) => (dueNs >= 2 * SECOND && dueNs < 3 * SECOND ? null : dueNs + MS),
+    error: "denied",
+  });
+  assert.equal(gated(interrupted, "request.run.outage < 1ms").verdict, "missed");
 });
 
 test("throttling excuses no rejected requests", () => {
