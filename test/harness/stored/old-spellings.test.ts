@@ -16,7 +16,7 @@ import { markUnfinished, readUnfinished } from "../../../src/harness/stored/unfi
 import { standardCommand, standardVerdict } from "../../../src/harness/stored/upgrade/spellings.ts";
 import { fingerprintOf } from "../../../src/harness/suite/file/fingerprint.ts";
 import { loadSuite } from "../../../src/harness/suite/load.ts";
-import { digestOf } from "../../../src/harness/suite/run/digest.ts";
+import { possibleDigests } from "../../../src/harness/suite/run/digest.ts";
 import { temporaryDirectory } from "../cluster/support.ts";
 import { fakeSuiteRunner } from "../suite/fake-runner.ts";
 
@@ -63,18 +63,21 @@ test("a file of thresholds is read in the standard spelling", async (t) => {
  * The shipped plans and suites that have been changed on purpose since the release that wrote hashes.json. Such a plan
  * starts new series, and an unfinished run of such a suite starts again.
  */
-const CHANGED: Readonly<Record<string, string>> = { nightly: "its limit on the outage fell from 15 s to 10 s" };
+const CHANGED: Readonly<Record<string, string>> = {
+  nightly: "its limit on the outage fell from 15 s to 10 s",
+  release: "its plans have more checks",
+};
 
-function assertKept(name: string, hash: string, released: unknown): void {
-  if (name in CHANGED) assert.notEqual(hash, released, `${name} has changed, because ${CHANGED[name]}`);
-  else assert.equal(hash, released, name);
+/** `accepted` are the hashes by which today's release recognizes the plan or suite. */
+function assertKept(name: string, accepted: readonly string[], released: string): void {
+  assert.equal(accepted.includes(released), !(name in CHANGED), `${name}: ${CHANGED[name] ?? "it has not changed"}`);
 }
 
 test("the shipped plans keep their fingerprints", () => {
   for (const [name, id] of Object.entries(HASHES.fingerprints)) {
     const file = shippedFile(name) ?? join(FOLDER, name);
     const plan = parsePlan(readFileSync(file, "utf8"), file, () => 0, BUILT_IN);
-    assertKept(name, fingerprintOf(plan, BUILT_IN).id, id);
+    assertKept(name, [fingerprintOf(plan, BUILT_IN).id], id);
   }
 });
 
@@ -85,7 +88,7 @@ test("the shipped suites keep their digests", async () => {
       target: ["ts"],
       ...(name === "release" && { against: "ts" }),
     });
-    assertKept(name, digestOf(suite), digest);
+    assertKept(name, possibleDigests(suite), digest);
   }
 });
 
