@@ -20,6 +20,8 @@ export const SETTING_FLAGS = [
   "election-timeout",
   "enable-grpc-gateway",
   "enable-v2",
+  "log-level",
+  "log-outputs",
   "max-client-connections",
   "max-client-queue-bytes",
   "experimental-compaction-batch-limit",
@@ -36,6 +38,8 @@ type SettingFlag = (typeof SETTING_FLAGS)[number];
 const COMPACTION_PACE = /compaction-(batch-limit|sleep-interval)/;
 /** A retention that turns auto-compaction off, such as "0" or "0h0m". */
 const NO_RETENTION = /^(0[0.hmnsu]*)?$/;
+const QUIET_LOG_LEVEL = /^(warn|error|dpanic|panic|fatal)$/;
+const STANDARD_STREAM = /(^|,)(default|stdout|stderr)(,|$)/;
 const GO_TRUE = /^(1|t|true)$/i;
 const GO_FALSE = /^(0|f|false)$/i;
 
@@ -63,6 +67,8 @@ export interface EffectiveSettings {
   /** etcd-ts was given a budget for unread responses, and resets streams above it. */
   readonly hasMemoryBudget: boolean;
   readonly servesV2: boolean;
+  /** The members log to stdout or stderr, but only their problems, so a healthy one may log nothing. */
+  readonly logsOnlyProblems: boolean;
   /** Undefined for a target file that does not set it, because its store may have another default than etcd. */
   readonly learnersMax: number | undefined;
 }
@@ -117,6 +123,8 @@ export function effectiveSettings(plan: ConfiguredPlan, laterFlags: PlanFlags = 
     hasRateLimit: (integerOf(textOf("client-rate-limit")) ?? 0) > 0,
     hasMemoryBudget: (integerOf(textOf("max-client-queue-bytes")) ?? 0) > 0,
     servesV2: GO_TRUE.test(textOf("enable-v2") ?? ""),
+    logsOnlyProblems:
+      QUIET_LOG_LEVEL.test(textOf("log-level") ?? "") && STANDARD_STREAM.test(textOf("log-outputs") ?? "default"),
     learnersMax: learnersMax ?? (hasOwnDefaults ? undefined : LEARNERS_MAX),
   };
 }

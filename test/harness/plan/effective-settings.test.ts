@@ -76,6 +76,7 @@ test("every setting has a variable, in Go's syntax", () => {
     hasRateLimit: true,
     hasMemoryBudget: true,
     servesV2: true,
+    logsOnlyProblems: false,
     learnersMax: 2,
     isTimingAssumed: false,
     mayCompactSlowly: false,
@@ -159,4 +160,12 @@ test("a target file's election timeout yields to a flag only if faultline launch
 test("a compaction may be slow if the plan or a fault sets its pace", () => {
   assert.ok(effectiveSettings({ flags: { "experimental-compaction-sleep-interval": "1s" } }).mayCompactSlowly);
   assert.ok(effectiveSettings({}, { "--compaction-batch-limit?": 10 }).mayCompactSlowly);
+});
+
+test("a store logs only its problems at a quiet level, unless it logs to a file", (t) => {
+  const isQuiet = (...args: string[]) => effectiveSettings(storedPlan(t, [role(args)])).logsOnlyProblems;
+  assert.equal(isQuiet("--log-level=error"), true);
+  assert.equal(isQuiet("--log-level", "warn", "--log-outputs=etcd.log,stderr"), true);
+  assert.equal(isQuiet("--log-level=error", "--log-outputs=etcd.log"), false);
+  assert.equal(isQuiet("--log-level=info"), false);
 });

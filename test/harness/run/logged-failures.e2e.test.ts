@@ -95,3 +95,13 @@ test("a store that logs to a file of its own is inconclusive, and so is a patter
     match(stdout.replace(/\s+/g, " "), /as the letter A: write \^.*nothing to search for n1/);
   }
 });
+
+test("a store that is set to log only its errors passes with an empty log", async () => {
+  const command = [...SERVER, "--log-level=fatal"];
+  const target = write("quiet", { failOnLog: ["BUG"], roles: [{ name: "server", count: 1, command }] });
+  const plan = write("plain", { seed: 1, phases: PHASES });
+  const out = join(FOLDER, "quiet");
+  const { code, stdout, stderr } = await faultline("run", plan, "--target", target, "--out", out);
+  equal(code, 0, stdout + stderr);
+  equal(readFileSync(join(out, readdirSync(out)[0], "logs", "n1.log"), "utf8"), "");
+});

@@ -20,6 +20,7 @@ import { plural } from "../../model/format.ts";
 import { isDeclaredDisposable, isExternal, type Plan } from "../../model/plan.ts";
 import type { MachineEnvironment } from "../../model/samples.ts";
 import { securityLabels } from "../../model/security.ts";
+import { effectiveSettings } from "../../plan/effective-settings.ts";
 import { logPatternsOf } from "../../plan/log-patterns.ts";
 import { CrashReasons } from "../../targets/crash-signature.ts";
 import type { Journal } from "../journal.ts";
@@ -113,7 +114,8 @@ export async function launchMembers(
 function watchLogs(cluster: LaunchedCluster, plan: Plan, folder: string, { nowNs, record }: LogRecorder): LogWatch {
   const files = new Map(allProcessNames(cluster).map((name) => [name, memberLogFile(folder, name)]));
   const whyIncomplete = (member: string): string | null => cluster.whyLogIncomplete?.(member) ?? null;
-  const logs = new LogWatch({ files, whyIncomplete, patterns: logPatternsOf(plan), nowNs, record });
+  const { logsOnlyProblems } = effectiveSettings(plan);
+  const logs = new LogWatch({ files, whyIncomplete, patterns: logPatternsOf(plan), logsOnlyProblems, nowNs, record });
   for (const role of cluster.roles?.values() ?? [cluster])
     for (const { name, pid } of role.members) if (pid !== null) logs.expectLog(name);
   cluster.onStart((member) => logs.expectLog(member));

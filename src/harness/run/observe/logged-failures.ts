@@ -30,6 +30,8 @@ interface LogWatchOptions {
   /** Why a log that is a copy may lack lines, or null. Default: none does. */
   readonly whyIncomplete?: (member: string) => string | null;
   readonly patterns: readonly string[];
+  /** Whether the store is set to log only its problems, so that an empty log shows that it had none. */
+  readonly logsOnlyProblems?: boolean;
   readonly nowNs: () => number;
   readonly record: (event: RunEvent) => void;
   /** For one pattern on one chunk. Default: that of `LogPatterns`. */
@@ -98,10 +100,10 @@ export class LogWatch {
     this.#doubtEmptyLogs();
   }
 
-  /** A store that logs only its errors cannot be told from one that logs to a file, which is not searched. */
+  /** A store with an empty log may log to a file, which is not searched. */
   #doubtEmptyLogs(): void {
     const silent = this.#logs.filter((log) => log.isExpected && log.isEmpty).map(({ member }) => member);
-    if (silent.length === 0 || this.#options.patterns.length === 0) return;
+    if (silent.length === 0 || this.#options.patterns.length === 0 || this.#options.logsOnlyProblems) return;
     this.#doubt(
       `\`failOnLog\` had nothing to search for ${silent.join(", ")}: make the store log to stdout or stderr, at least one line`,
     );

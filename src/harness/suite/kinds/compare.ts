@@ -158,7 +158,7 @@ function durationWarning(plan: Plan, phase: Phase, limits: readonly Limit[]): re
   const usedMs = measuredMs(plan, phase, fixedRate(phase, []), required);
   if (usedMs === phase.durationMs) return [];
   const seconds = (ms: number): string => `${Math.round(ms / 100) / 10} s`;
-  const mayGrow = measuredMs(plan, phase, 1, required) > usedMs;
+  const mayGrow = seconds(measuredMs(plan, phase, 1, required)) !== seconds(usedMs);
   const longest = mayGrow ? ` (up to ${seconds(MEASURED_MAX_MS)} if the builds cannot serve its rate)` : "";
   return [
     `each run measures the phase "${phase.name}" for ${seconds(usedMs)}${longest}, and not for the plan's ${seconds(phase.durationMs)}`,

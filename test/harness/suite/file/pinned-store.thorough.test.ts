@@ -53,7 +53,10 @@ test("a limit that the budget's pairs or a run's samples can never fail gets a w
   assert.match(await warnings("8m", limits), /10 pairs can never fail request\.steady\.cpu \+5%, list.* budget of 15m/);
   assert.equal(await warnings("8m", limits.slice(1)), "");
   assert.equal(await warnings("15m", limits), "");
-  assert.equal(await warnings("15m", ["put.steady.p99 +10%", "list.steady.p95 2x"]), "");
+  assert.equal(
+    await warnings("15m", ["put.steady.p99 +10%", "list.steady.p95 2x"]),
+    `compare paired: each run measures the phase "steady" for 60 s, and not for the plan's 20 s`,
+  );
   assert.match(await warnings("15m", ["list.steady.p99 2x"]), /list\.steady\.p99 2x can neither fail nor pass/);
 });
 
