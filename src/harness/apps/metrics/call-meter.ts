@@ -142,7 +142,13 @@ export class CallMeter implements CallObserver {
   }
 
   #beginCall(connection: Connection, timeoutMs: number | null, role: CallRole): EndCall {
-    const call = { startNs: this.#nowNs(), timeoutMs, isLogin: role === "login", isQueued: false };
+    const call = {
+      member: connection.member,
+      startNs: this.#nowNs(),
+      timeoutMs,
+      isLogin: role === "login",
+      isQueued: false,
+    };
     connection.calls.add(call);
     this.#outages.began(call.startNs);
     this.#silences.began(call);
@@ -164,8 +170,8 @@ export class CallMeter implements CallObserver {
     return (ending) => this.#noteService(connection, ending === "answered" || ending === "unauthenticated");
   }
 
-  #beginQueued({ queued }: Connection): EndCall {
-    const request = { startNs: this.#nowNs(), isQueued: true };
+  #beginQueued({ member, queued }: Connection): EndCall {
+    const request = { member, startNs: this.#nowNs(), isQueued: true };
     queued.add(request);
     this.#silences.began(request);
     return () => {

@@ -4,11 +4,14 @@
  *
  * The calls in the times without such a disruption set a pace. During a disruption, a cumulative sum (CUSUM) adds up
  * how far the calls fall behind it. A silence lasts from where that sum leaves zero until its peak, if the peak is well
- * above the instance's own noise. So a random or bursty client must miss more calls than a regular one.
+ * above the instance's own noise. So a random or bursty client must miss more calls than a regular one. Of an
+ * instance on a strict schedule, even single skipped calls are silences.
  */
 import { sum } from "../../../base/sum.ts";
 import type { Span } from "../../metrics/intervals.ts";
+import { SpanSet } from "../../metrics/span-set.ts";
 import { type Pace, paceOf, type SlotOfCalls } from "./pace.ts";
+import { SkipFinder } from "./skipped-calls.ts";
 
 const SLOT_NS = 250e6;
 /** A slot is evaluated this much later. By then, each of its calls has ended or counts as hanging. */
@@ -44,6 +47,7 @@ export interface Silence extends Span {
 
 /** A call, or a request for a lock, which is `isQueued` because it waits by design. */
 export interface OpenRequest {
+  readonly member: string;
   readonly startNs: number;
   readonly isQueued: boolean;
 }
@@ -78,7 +82,8 @@ interface DeficitSoFar {
 
 /** Takes the events of one instance in order of time. */
 export class SilenceFinder {
-  readonly found: Silence[] = [];
+  readonly #deficits: Silence[] = [];
+  readonly #skips = new SkipFinder();
   /** For each disrupted member, the time of the latest sign. */
   readonly #disruption = new Map<string, number>();
   /** Oldest first. */
@@ -95,8 +100,24 @@ export class SilenceFinder {
   #lastFailureNs = Number.NEGATIVE_INFINITY;
   #isFrozen = false;
 
+  /** In order of time. */
+  get found(): readonly Silence[] {
+    // The count of a deficit includes the slots at its edges.
+    const counted = new SpanSet(
+      this.#deficits.map(({ startNs, endNs }) => ({ startNs: startNs - SLOT_NS, endNs: endNs + SLOT_NS })),
+    );
+    const skips = this.#skips.found
+      .filter((skip) => counted.sharedNs(skip) === 0)
+      .map(({ periodNs, ...skip }) => ({ ...skip, marginNs: periodNs / 2, pausedNs: skip.endNs - skip.startNs }));
+    return [...this.#deficits, ...skips].sort((a, b) => a.startNs - b.startNs);
+  }
+
   began(request: OpenRequest): void {
     this.#advance(request.startNs).calls++;
+    const recent = [...this.#disruption].flatMap(([member, ns]) =>
+      request.startNs - ns <= AFTERMATH_NS ? member : [],
+    );
+    this.#skips.began(request.member, request.startNs, recent);
     this.#open.add(request);
     this.#lastStartNs = request.startNs;
   }
@@ -107,6 +128,7 @@ export class SilenceFinder {
   ended(request: OpenRequest, atNs: number, result: "ok" | "failed" | "withdrawn"): void {
     this.#advance(atNs);
     if (!this.#open.delete(request)) return;
+    if (result === "ok") this.#skips.succeeded(request.startNs, atNs);
     if (result === "failed") this.#lastFailureNs = atNs;
     if (result !== "withdrawn") return;
     for (const slot of this.#slots) {
@@ -120,6 +142,7 @@ export class SilenceFinder {
   disrupted(member: string, atNs: number): void {
     this.#advance(atNs);
     this.#disruption.set(member, atNs);
+    this.#skips.disrupted(member);
   }
 
   served(member: string, atNs: number): void {
@@ -131,6 +154,7 @@ export class SilenceFinder {
   frozen(isFrozen: boolean, atNs: number): void {
     this.#advance(atNs).isFrozen = true;
     this.#isFrozen = isFrozen;
+    this.#skips.forgetSchedule();
   }
 
   /** Whether the instance calls steadily, and its next call is not yet overdue. */
@@ -150,6 +174,7 @@ export class SilenceFinder {
     this.#knownPace = undefined;
     this.#open.clear();
     this.#disruption.clear();
+    this.#skips.forgetSchedule();
     this.#isFrozen = false;
   }
 
@@ -230,8 +255,8 @@ export class SilenceFinder {
     if (peak.endNs - startNs <= DELAY_NS && now.missingCalls < peak.missingCalls / 2) return;
     const margin = Math.min(peak.missingCalls - callsNeeded(pace), peak.excess - pace.noise);
     if (margin < 0 || peak.disruptedSlots < DISRUPTED_SLOTS_MIN) return;
-    const last = this.found.length < SILENCES_MAX ? undefined : this.found.pop();
-    this.found.push({
+    const last = this.#deficits.length < SILENCES_MAX ? undefined : this.#deficits.pop();
+    this.#deficits.push({
       startNs: last?.startNs ?? startNs,
       // The calls may have resumed at any time in the last slot.
       endNs: peak.endNs - SLOT_NS,

@@ -2,6 +2,7 @@
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { unexplainedSilences } from "../../../../src/harness/apps/metrics/idle.ts";
+import type { ConnectionObserver } from "../../../../src/harness/apps/model/calls.ts";
 import { CallScript, ns } from "./script.ts";
 
 const RUNS = 100;
@@ -55,6 +56,70 @@ test("a slow client, a brief gap and a loss of a fifth are found", () => {
     ],
     ["10-20", "10-11", "10-20"],
   );
+});
+
+/** n2 restarts at 10 s and at 14 s, within 350 ms. `timeOf` moves the calls of a schedule of 50 ms, or drops them. */
+function missedInRestarts(timeOf: (ms: number) => number | null, latencyAt = (_ms: number) => 0.003): number[] {
+  return silencesOf((script) => {
+    refused(refused(script, 10, 10.35), 14, 14.35);
+    for (let ms = 10; ms < 30_000; ms += 50) {
+      const atMs = timeOf(ms);
+      if (atMs !== null) script.call(atMs / 1000, latencyAt(ms));
+    }
+  }).map(({ missingCalls }) => missingCalls);
+}
+
+const without =
+  (...lost: number[]) =>
+  (ms: number) =>
+    lost.includes(ms) ? null : ms;
+
+test("single calls that a client on a schedule loses in brief restarts are found", () => {
+  const losing = without(10_010, 10_210, 14_110, 14_160);
+  const alsoDelayed = (ms: number) => ([10_060, 10_160, 14_210].includes(ms) ? ms + 14 : losing(ms));
+  deepEqual(
+    [missedInRestarts(losing), missedInRestarts(alsoDelayed)],
+    [
+      [1, 1, 2],
+      [1, 1, 2],
+    ],
+  );
+});
+
+test("a gap in a brief restart is no silence if it has another explanation", () => {
+  const delayed = (ms: number) => (ms === 10_110 || ms === 14_110 ? ms + 48 : ms);
+  const shifted = (ms: number) => ms + (ms > 10_100 ? 75 : 0) + (ms > 14_000 ? 75 : 0);
+  const slow = (ms: number) => (ms === 10_060 || ms === 14_060 ? 0.06 : 0.003);
+  deepEqual(
+    {
+      once: missedInRestarts(without(10_110)),
+      withoutDisruption: missedInRestarts(without(9110, 12_110)),
+      madeUpFor: missedInRestarts(delayed),
+      outOfStep: missedInRestarts(shifted),
+      afterSlowCall: missedInRestarts(without(10_110, 14_110), slow),
+    },
+    { once: [], withoutDisruption: [], madeUpFor: [], outOfStep: [], afterSlowCall: [] },
+  );
+});
+
+test("a client that used only the member that fails may skip calls while it turns to another", () => {
+  const turning = (script: CallScript) => {
+    let used: ConnectionObserver;
+    for (const [at, member] of [
+      [0, "n1"],
+      [10.1, "n2"],
+      [14.1, "n3"],
+    ])
+      script.at(at, (meter) => {
+        used = meter.connect(member);
+        used.reached("grpc");
+      });
+    for (const at of [10, 14]) script.at(at, () => used.ended("other"));
+    script.every(0.05, 0.01, 30, (at) => {
+      if (![10, 14].some((from) => at > from && at < from + 0.1)) script.at(at, () => used.beginCall(null)("answered"));
+    });
+  };
+  deepEqual(found(turning), "");
 });
 
 test("a circuit breaker that opens after errors, and calls that are cancelled promptly, are silences", () => {
