@@ -1,4 +1,4 @@
-# The plan that `npm start` runs: three members, a mixed load, a leader partition, and the main checks.
+# Three members, a mixed load, a leader partition, and the main checks.
 name: quickstart
 description: Reads in both modes, writes and watches, with a 13 s leader partition.
 target: ts

@@ -11,7 +11,7 @@ interface PlanGroup {
 export const STARTER_GROUP: PlanGroup = {
   name: "start",
   title: "Start here",
-  plans: ["quickstart", "trial", "steady", "faults", "kubernetes"],
+  plans: ["read-heavy", "quickstart", "trial", "steady", "faults", "kubernetes"],
 };
 
 export const PLAN_GROUPS: readonly PlanGroup[] = [
