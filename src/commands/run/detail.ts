@@ -13,7 +13,7 @@ import { comparisonTexts } from "../../harness/report/text/comparison.ts";
 import { environmentRemarks } from "../../harness/report/text/environment.ts";
 import { episodeValues, healText } from "../../harness/report/text/episodes.ts";
 import { restoreCostText } from "../../harness/report/text/event.ts";
-import { electionsText, writeOutageText } from "../../harness/report/text/impact/failovers.ts";
+import { electionsText } from "../../harness/report/text/impact/failovers.ts";
 import { impactFacts, impactsOf } from "../../harness/report/text/impact/impacts.ts";
 import { type Cell, indicativeText, latencyCell, legendFor, sharedTail } from "../../harness/report/text/indicative.ts";
 import { limitsIn, limitText, rateText } from "../../harness/report/text/limit.ts";
@@ -26,7 +26,6 @@ export function detailSections(samples: Samples, verdict: Verdict): readonly Res
   const late = indicativeText(samples);
   const facts = [
     ...named("ratio", comparisonTexts(samples)),
-    ...outageFacts(samples),
     ...impactFacts(samples),
     ...named("worst", worstPlaceTexts(samples)),
     ...recoveryFacts(samples),
@@ -121,10 +120,6 @@ function rowsOf(row: LabelledRow, classes: readonly OperationClass[], samples: S
     ...(loop === "closed" ? [] : quantiles),
     ...(loop === "closed" || served.length === 0 ? [] : [line("  error rate", errorRate)]),
   ];
-}
-
-export function outageFacts(samples: Samples): readonly Fact[] {
-  return named("outage", [writeOutageText(samples)]);
 }
 
 export function electionFacts(samples: Samples): readonly Fact[] {

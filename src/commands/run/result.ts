@@ -17,6 +17,7 @@ import type { ExportedMetric, ResultDocument } from "../../harness/report/docume
 import { brokenRunLimit, runCaveats } from "../../harness/report/run/caveats.ts";
 import { environmentRemarks } from "../../harness/report/text/environment.ts";
 import { laterBuildsText } from "../../harness/report/text/later-builds.ts";
+import { measuredSentences } from "../../harness/report/text/measured/sentences.ts";
 import { PATH_TEXTS } from "../../harness/report/text/method.ts";
 import type { RunResult } from "../../harness/run/options.ts";
 import { readEvents, readPlan } from "../../harness/stored/run-files.ts";
@@ -47,7 +48,7 @@ export function resultOf(
   return {
     ...document,
     outcome: detailedOutcome(verdict, samples),
-    ...(verdict.outcome.status === "PASS" && { next: [{ text: "Open the report for the charts and the details." }] }),
+    measured: measuredSentences(samples, verdict),
     warnings: [...(document.warnings ?? []), ...environmentRemarks(samples.environment).warnings],
     caveats: runCaveats(samples, verdict),
     report: reportPath,

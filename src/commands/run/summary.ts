@@ -4,21 +4,23 @@ import { sum } from "../../base/sum.ts";
 import { formatDuration, formatShare, NO_VALUE } from "../../harness/model/format.ts";
 import { OPERATIONS } from "../../harness/model/operations.ts";
 import { type CapacitySummary, hasSeveralHeals, type Samples } from "../../harness/model/samples.ts";
+import { SIDES } from "../../harness/model/sides.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
 import type { Fact, ResultSection, TextBlock } from "../../harness/report/document/result.ts";
 import { isBroken } from "../../harness/report/run/caveats.ts";
-import { type Period, periodTable, sideStalenessFacts } from "../../harness/report/run/periods.ts";
+import { type Period, periodTable } from "../../harness/report/run/periods.ts";
 import { checkText } from "../../harness/report/run/verdict-head.ts";
 import { comparisonTexts, onlyClassOf } from "../../harness/report/text/comparison.ts";
 import { healText } from "../../harness/report/text/episodes.ts";
 import { steepestGrowthTexts } from "../../harness/report/text/growth.ts";
 import { impactFacts } from "../../harness/report/text/impact/impacts.ts";
-import { DASH_SENTENCE, isMarked, MARK, MARK_SENTENCE } from "../../harness/report/text/indicative.ts";
+import { DASH_SENTENCE, isMarked, isState, MARK, MARK_SENTENCE } from "../../harness/report/text/indicative.ts";
 import { peakText } from "../../harness/report/text/limit.ts";
+import { comparesPeaks } from "../../harness/report/text/measured/read-cost.ts";
 import { worstPlaceTexts } from "../../harness/report/text/places.ts";
 import { relistFacts } from "../../harness/report/text/relist.ts";
 import { thresholdSentence } from "../../harness/report/text/threshold.ts";
-import { droppedFacts, electionFacts, failoverFacts, named, outageFacts, restoreFacts } from "./detail.ts";
+import { droppedFacts, electionFacts, failoverFacts, named, restoreFacts } from "./detail.ts";
 
 const THRESHOLDS_MAX = 3;
 const FAULT_NAMES_MAX = 2;
@@ -40,14 +42,11 @@ export function summarySections(samples: Samples, verdict: Verdict): readonly Re
     ...(faults.length > 0 ? faults : electionFacts(samples)),
     ...relistFacts(samples),
     ...restoreFacts(samples),
-    ...outageFacts(samples),
     ...impactFacts(samples),
     ...named("worst", worstPlaceTexts(samples, measures, hit?.members, withMark)),
     ...failoverFacts(samples),
-    // Beside any other outcome, allowed staleness, growth and met thresholds could be taken for its cause.
-    ...(verdict.outcome.status === "PASS"
-      ? [...sideStalenessFacts(samples, verdict), ...growthFacts(samples), ...thresholdFacts(verdict)]
-      : []),
+    // Beside any other outcome, growth and met thresholds could be taken for its cause.
+    ...(verdict.outcome.status === "PASS" ? [...growthFacts(samples), ...thresholdFacts(verdict)] : []),
     ...droppedFacts(samples),
   ];
   // The table says nothing about an application, and little about a load outside the operation mix.
@@ -68,13 +67,28 @@ function withMark(text: string, caveat: string | undefined): string {
 
 function latencyBlocks(samples: Samples): readonly TextBlock[] {
   const { columns, periods } = periodTable(samples);
-  const rows = periods.flatMap(labelledRows);
+  const rows = briefRows(periods);
   if (rows.length === 0) return [];
   const legend = [
     ...(rows.flat().some(isMarked) ? [MARK_SENTENCE] : []),
     ...(rows.flat().includes(NO_VALUE) ? [DASH_SENTENCE] : []),
   ];
   return [{ columns: ["", { title: "request", kind: "name" }, ...columns], rows }, ...legend];
+}
+
+/**
+ * The sentences under the verdict say what the hit members did not serve. If that leaves them a single row, it follows
+ * those of the others.
+ */
+function briefRows(periods: readonly Period[]): Period["rows"] {
+  const [hit, others] = SIDES.map((name) => periods.find(({ side }) => side === name));
+  const [row, ...more] = hit?.rows.filter(([, first]) => !isState(first)) ?? [];
+  if (hit === undefined || others === undefined || row === undefined || more.length > 0)
+    return periods.flatMap(labelledRows);
+  return periods.flatMap((period) => {
+    if (period === hit) return [];
+    return period === others ? [...labelledRows(others), [`  ${hit.who}`, ...row]] : labelledRows(period);
+  });
 }
 
 /** A side's label goes below the period's name, because the two would not fit 80 columns side by side. */
@@ -97,7 +111,11 @@ function capacityFacts(samples: Samples): readonly Fact[] {
   );
   // The rates speak for themselves, unless the run cannot tell them apart.
   const isDecided = samples.comparisons?.every(({ faster }) => faster !== null) === true;
-  return [["peak", rates.join(", ")], ...named("ratio", isDecided ? [] : comparisonTexts(samples))];
+  // The sentences under the verdict have the rates of two read modes that are all that the run measured.
+  return [
+    ...named("peak", comparesPeaks(samples) ? [] : [rates.join(", ")]),
+    ...named("ratio", isDecided ? [] : comparisonTexts(samples)),
+  ];
 }
 
 function capacityText({ phase, classes }: CapacitySummary, label: string, samples: Samples): string {

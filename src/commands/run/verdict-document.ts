@@ -112,10 +112,7 @@ function stepsOf(verdict: Verdict, { folder, shrinkOptions, lacksLogs }: Verdict
     case "liveness":
       return [{ text: "Open the report for the errors and the members' logs at that time." }, ...shrink];
     case "threshold":
-      return [
-        { text: "Look for the cause in the report's charts. If the value is acceptable, change the threshold." },
-        ...shrink,
-      ];
+      return [{ text: "Look for the cause in the report's charts, or change the threshold." }, ...shrink];
     default:
       return nextStepsOf(verdict.outcome);
   }

@@ -76,7 +76,7 @@ function headLines({ terminal = {} }: ResultDocument, head: Head, width: number,
       ...(text === null ? [] : hanging(`  ${statusPrefix(status)}`, text, width)),
       ...detailLines(details, width),
     ]),
-    ...[...head.proof, ...head.waivers, ...caveatLines(head, !verbose && !terminal.lacksVerbose)]
+    ...[...head.proof, ...head.measured, ...head.waivers, ...caveatLines(head, !verbose && !terminal.lacksVerbose)]
       .flatMap((block) => blockLines(block, width - 2, ""))
       .map((line) => `  ${line}`.trimEnd()),
     ...head.warnings.flatMap((text) => hanging(`  ${paint("WARNING", COLOURS.WARNING)}  `, text, width)),

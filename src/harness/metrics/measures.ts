@@ -409,7 +409,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     ...TIME,
     label: "recovery",
     definition:
-      "The longest time from any heal until every shape of request succeeded again through every member, which includes the clients' reconnection. Time in which another fault kept a member from serving does not count for it, but time under a mere delay does.",
+      "The longest time from any heal until every kind of request succeeded again through every member, which includes the clients' reconnection. Time in which another fault kept a member from serving does not count for it, but time under a mere delay does.",
     revision: 2,
     aggregation: "single value",
     subjects: ["request"],

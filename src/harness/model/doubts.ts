@@ -177,7 +177,7 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   "too-few-samples": {
     meaning: "A metric was not measured, or was not measured precisely enough to compare it with its limit.",
     advice:
-      "Collect more samples with a longer run or a higher rate. For a series of runs, raise `--budget`. A lower percentile, such as p95 instead of p99, needs fewer samples.",
+      "Collect more samples with a longer run, a higher rate, or a larger `--budget` for a series. A lower percentile needs fewer samples.",
   },
   "lower-bound": {
     meaning: "A metric may be worse than measured, because the measurement was cut short.",

@@ -84,15 +84,20 @@ thresholds:
     assert.equal(code, 0, stderr + stdout);
     const [run] = place.runs() as [string];
     const [member] = readEvents(run).find(({ kind }) => kind === "fault-injected").members;
-    assert.match(stdout, new RegExp(`^during faults .*\n  hit: ${member} .*^during faults .*\n  the others `, "ms"));
-    assert.match(stdout, new RegExp(`^stale .* up to .* on ${member}, .* on the others$`, "m"));
-    assert.match(stdout, /^during faults +linearizable get +unavailable$/m);
+    assert.match(stdout, new RegExp(`^during faults .*\n  the others .*^  hit: ${member} +serializable get `, "ms"));
+    const service = `the hit member ${member} served no linearizable reads.*, but still served serializable reads .up to .* stale`;
+    assert.match(stdout, new RegExp(service));
     assert.match(stdout, /3 of 3 thresholds met/);
     const page = readFileSync(join(run, "report.html"), "utf8");
     assert.ok(page.includes("Watch lag"));
     assert.ok(page.includes("The age of the oldest acknowledged put"));
     for (const output of [page, readFileSync(markdown, "utf8")])
-      for (const text of [`during faults, hit: ${member}`, "during faults, the others", "max stale"])
+      for (const text of [
+        `during faults, hit: ${member}`,
+        "during faults, the others",
+        "max stale",
+        "served no linearizable",
+      ])
         assert.ok(output.includes(text), text);
 
     const { sides, places } = readSamples(run).stretches.find(({ faults }) => faults.length > 0);

@@ -34,8 +34,11 @@ test("the quickstart's summary fits 80 by 30, with both read modes, writes, watc
   const text = screenOf(runDocument(readVerdict(EXAMPLE), readSamples(EXAMPLE)));
   const requests = " +linearizable get .*\n +serializable get .*\n +put .*\n +watch delivery .*\n";
   const side = (name: string): string => `during faults${requests.replace("\n", `\n  ${name}`)}`;
-  assert.match(text, new RegExp(`^healthy${requests}${side("hit: n\\d")}${side("the others")}`, "m"));
-  assert.match(text, /^outage {3}\d.*\nstale {4}serializable reads may lag: up to .* on the others\n\nVERDICT PASS/ms);
+  assert.match(text, new RegExp(`^healthy${requests}${side("the others")}  hit: n\\d +serializable get `, "m"));
+  assert.match(
+    text.replace(/\s+/g, " "),
+    /VERDICT PASS .* took 580 µs .* 242 µs .* served no linearizable reads, writes or watch events, .* 3.12 s stale.* Writes paused on all members for 940 ms/,
+  );
 });
 
 test("every outcome fits 80 by 30, and the lines that scripts read stay whole", () => {

@@ -14,8 +14,9 @@ import { evaluateRunThresholds, readThresholds } from "../../../src/harness/metr
 import { decideOutcome } from "../../../src/harness/model/outcome.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { periodsOf, periodTable, periodTitle, sideStalenessFacts } from "../../../src/harness/report/run/periods.ts";
+import { periodsOf, periodTable, periodTitle } from "../../../src/harness/report/run/periods.ts";
 import { watchPlots } from "../../../src/harness/report/run/request-plots.ts";
+import { measuredSentences } from "../../../src/harness/report/text/measured/sentences.ts";
 import { checkSettingsOf } from "../../../src/harness/run/evaluate/check-settings.ts";
 import { thresholdEvidence } from "../../../src/harness/run/evaluate/gate.ts";
 import { samplesSettingsOf } from "../../../src/harness/run/evaluate/samples.ts";
@@ -237,7 +238,7 @@ test("overlapping faults hit the members of both, and a fault on all members hid
     "put@hit.run.outage": 8 * SECOND,
     "watch@others.run.max": 5 * MS,
   });
-  assert.equal(run.titles.at(-1), "during faults, all or none hit");
+  assert.equal(run.titles.at(-1), "during faults, all members");
   assert.equal(run.samples.overview.faultsWithoutSides.durationNs, 13 * SECOND);
 });
 
@@ -381,9 +382,12 @@ test("the terminal shows who kept serving, how fast and how stale", () => {
     / +/g,
     " ",
   );
-  assert.match(text, /^during faults linearizable get unavailable\n hit: n2 serializable get 20 2.00 ms .* 0 %$/m);
+  assert.match(text, /^ hit: n2 serializable get 20 2.00 ms .* 0 %$/m);
   assert.match(text, /^during faults linearizable get 40 .* 0 %\n the others .*\n put .*\n watch delivery 5.00 ms/m);
-  assert.match(text, /^stale serializable reads may lag: up to 7.95 s on n2, none on the others$/m);
+  assert.match(
+    text.replaceAll("\n", ""),
+    /During cut, the hit member n2 served no linearizable reads, writes or watch events, but still served serializable reads \(up to 7.95 s stale\); the others kept serving\./,
+  );
 });
 
 /** The first cell of each row of the first period with faults: both read modes, puts and watches. */
@@ -484,6 +488,10 @@ test("events that were on their way when all members stopped are not shown as de
 
 test("a side that served no serializable read has no staleness", () => {
   const { samples, verdict } = measure([["cut", ["n2"], 2, 3]], { lengthNs: 4 * SECOND, epochNs: 4 * SECOND });
-  for (const { inFaults } of samples.overview.sides[0].classes) inFaults.isUnavailable = true;
-  assert.deepEqual(sideStalenessFacts(samples, verdict), [["stale", "serializable reads may lag: none on the others"]]);
+  const [hit] = samples.stretches.find(({ name }) => name === "cut").sides;
+  for (const { inFaults } of hit.classes) inFaults.isUnavailable = true;
+  assert.match(
+    measuredSentences(samples, verdict)[1],
+    /n2 served no linearizable reads, serializable reads, writes or watch events; the others kept serving\.$/,
+  );
 });

@@ -13,7 +13,7 @@ import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { firstScreen } from "../../../src/harness/report/run/first-screen.ts";
 import { episodesTable } from "../../../src/harness/report/run/overview.ts";
-import { electionsText, writeOutageText } from "../../../src/harness/report/text/impact/failovers.ts";
+import { electionsText, writePauseText } from "../../../src/harness/report/text/impact/failovers.ts";
 import { impactFacts, impactsOf } from "../../../src/harness/report/text/impact/impacts.ts";
 import { metricWords } from "../../../src/harness/report/text/metric-change.ts";
 import { samplesOfRun } from "../../../src/harness/run/evaluate/samples.ts";
@@ -207,23 +207,27 @@ test("packet loss and a short delay do not disable a member, but a flapping cut 
 test("the write outage names its fault, and a metric that has its value", () => {
   const samples = run({ serve: failing(MEMBERS, 12, 24) });
   assert.equal(
-    writeOutageText(samples),
-    "12.0 s without an acknowledged write on any member, from 12.0 s, during cut (put.run.outage)",
+    writePauseText(samples),
+    "Writes paused on all members for 12.0 s, starting 12.0 s into the run, during cut (put.run.outage)",
   );
   assert.equal(decide(samples, "put.run.outage < 1s").value, samples.outage.endNs - samples.outage.startNs);
   for (const from of [29.9, 40])
-    assert.match(writeOutageText(run({ serve: failing(MEMBERS, from, from + 5) })), /, after cut \(put.run.outage\)$/);
+    assert.match(writePauseText(run({ serve: failing(MEMBERS, from, from + 5) })), /, after cut \(put.run.outage\)$/);
   const repeated = [10, 30].flatMap((from) => fault(LINK, from, from + 5));
-  assert.match(writeOutageText(run({ events: repeated, serve: failing(MEMBERS, 36, 39) })), /, after cut /);
-  assert.match(writeOutageText(run({ serve: failing(MEMBERS, 12, 13.5) })), /from 12.0 s$/, "a healthy failover");
+  assert.match(writePauseText(run({ events: repeated, serve: failing(MEMBERS, 36, 39) })), /, after cut /);
+  assert.match(
+    writePauseText(run({ serve: failing(MEMBERS, 12, 13.5) })),
+    /12.0 s into the run$/,
+    "a healthy failover",
+  );
 });
 
 test("the write outage says that it had not ended, and leaves out no fault in silence", () => {
-  assert.match(writeOutageText(run({ serve: failing(MEMBERS, 50, 1000) })), /^at least [\d.]+ s without an /);
+  assert.match(writePauseText(run({ serve: failing(MEMBERS, 50, 1000) })), / for at least [\d.]+ s, /);
   const samples = run({ serve: failing(MEMBERS, 12, 24) });
   const during = (...faults: string[]) => {
     const faultOutages = faults.map((name) => ({ ...samples.outage, fault: name }));
-    return writeOutageText({ ...samples, overview: { ...samples.overview, faultOutages } });
+    return writePauseText({ ...samples, overview: { ...samples.overview, faultOutages } });
   };
   assert.match(during("a", "b", "c"), /, during a, b and c \(/);
   assert.match(during("a", "b", "c", "d"), /, during a, b and 2 more \(/);

@@ -54,7 +54,6 @@ test("a pass compares the read modes, healthy and during the faults", () => {
       [
         "(healthy|before faults) ok/s p50 p90 max errors linearizable get 160 .* serializable get 80 .* put 160 .*",
         "during faults ok/s p50 p90 max errors linearizable get .* serializable get 80 .* put .*",
-        "Stale data: serializable reads on n1 were up to 1.77 s behind .*",
         "Measured over phase steady .open loop, 10.0 s",
       ].join(" "),
     ),

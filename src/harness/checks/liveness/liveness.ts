@@ -297,7 +297,7 @@ function passText(
       ? ifNoneChecked
       : `${plural(total(shapes, "errors"), "error")}${overload}${full} in ${plural(total(shapes, "requests"), "request")} ${when}`;
   const probe = events.find((event) => event.kind === "recovery-probed");
-  const probed = probe === undefined ? "" : ` ${plural(probe.shapes.length, "request shape")}`;
+  const probed = probe === undefined ? "" : ` ${plural(probe.shapes.length, "kind of request", "kinds of request")}`;
   const served = probe?.noSpaceErrors === undefined ? "served" : "responded to";
   return `${errors}${broken}; ${lost.length === 0 ? `every member ${served}${probed} after the load` : `${lost.join(", ")} stayed down`}.`;
 }

@@ -39,6 +39,7 @@ export type HeadSource = Pick<
   | "success"
   | "caveats"
   | "proof"
+  | "measured"
   | "explainsDoubts"
   | "isInterim"
   | "isAboutFaults"
@@ -57,6 +58,7 @@ export interface Head {
   /** The first reasons against a pass, unless `proof` stands for them. */
   readonly reasons: readonly Reason[];
   readonly proof: readonly TextBlock[];
+  readonly measured: readonly string[];
   /** Sentences on why the result is inconclusive, what was waived, and how much was checked. */
   readonly waivers: readonly string[];
   /** The sentences of that kind that do not change the next step. A renderer shows them outside the head. */
@@ -128,6 +130,7 @@ export function headOf(document: HeadSource): Head {
     sentence,
     reasons: shownReasons,
     proof: sectionsFor("terminal", [{ blocks }]).flatMap((section) => section.blocks),
+    measured: document.measured ?? [],
     waivers: policy.head,
     notes: policy.details,
     notedWaivers: policy.waiversInDetails,

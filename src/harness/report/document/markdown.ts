@@ -41,14 +41,16 @@ export function resultMarkdown(result: ResultDocument): string {
 }
 
 function headMarkdown(head: Head): readonly string[] {
-  const { status, sentence, reasons, proof, waivers, caveat, warnings, next, report } = head;
+  const { status, sentence, reasons, proof, measured, waivers, caveat, warnings, next, report } = head;
   return [
     `### ${MARKS[status]} ${status}: ${plain(sentence)}`,
     ...reasons.flatMap(({ status, text, details }) => [
       text === null ? "" : `${MARKS[status]} ${plain(text)}`,
       details.length === 0 ? "" : codeBlock(trimDetails(details).join("\n")),
     ]),
-    ...[...proof, ...waivers].map(blockMarkdown),
+    ...proof.map(blockMarkdown),
+    measured.map((text) => `- ${lineStart(text)}`).join("\n"),
+    ...waivers.map(blockMarkdown),
     plain(caveat ?? ""),
     ...warnings.map((text) => `${MARKS.WARNING} ${plain(text)}`),
     ...next.flatMap(({ text, command }, i) => [

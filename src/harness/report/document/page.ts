@@ -54,7 +54,7 @@ export async function resultPage(result: ResultDocument): Promise<string> {
 
 /** The head with the page's `<h1>`. `figure` follows the proof, for what only a page can show. */
 export function headHtml(document: HeadSource, figure: Html | null = null): Html {
-  const { status, sentence, reasons, proof, waivers, caveat, warnings, next } = headOf(document);
+  const { status, sentence, reasons, proof, measured, waivers, caveat, warnings, next } = headOf(document);
   const { title, about } = document.page ?? {};
   const cautions = html`${caveat === null ? null : html`<p class="soft">${caveat}</p>`}${warnings.map((text) => html`<p class="warning">${text}</p>`)}`;
   // The reader of a pass may not look beyond its table or picture, so what qualifies it comes first.
@@ -62,7 +62,7 @@ export function headHtml(document: HeadSource, figure: Html | null = null): Html
   return html`${statusBadge(status)} <span class="soft">${about ?? null}</span>
 <h1>${title ?? sentence}</h1>${title === undefined ? null : html`<p>${sentence}</p>`}
 ${reasons.flatMap(({ status, text }) => (text === null ? [] : html`<p>${statusBadge(status)} ${text}</p>`))}
-${isPass ? cautions : null}${proof.map(blockHtml)}${figure}${waivers.map((line) => html`<p class="soft">${line}</p>`)}
+${isPass ? cautions : null}${proof.map(blockHtml)}${measured.map(blockHtml)}${figure}${waivers.map((line) => html`<p class="soft">${line}</p>`)}
 ${isPass ? null : cautions}${next.map(stepHtml)}`;
 }
 

@@ -24,6 +24,8 @@ export interface ResultDocument {
   readonly success?: Success;
   /** The few facts that prove the headline. They stand for all failures and doubts. Default: the first reasons. */
   readonly proof?: readonly (TextBlock | null)[];
+  /** A few plain sentences on what was measured. They follow the proof, whatever the outcome. */
+  readonly measured?: readonly string[];
   /** Whether the headline says why the result is inconclusive, so that its causes are named but not explained. */
   readonly explainsDoubts?: boolean;
   /** Whether the run goes on. Its doubts then only say that it has not ended, so their causes are left out. */

@@ -17,6 +17,7 @@ import { environmentRemarks } from "../text/environment.ts";
 import { statementsOf } from "../text/impact/impact.ts";
 import { impactsOf } from "../text/impact/impacts.ts";
 import { laterBuildsText } from "../text/later-builds.ts";
+import { measuredSentences } from "../text/measured/sentences.ts";
 import { pathText } from "../text/method.ts";
 import { itemized } from "../text/policy.ts";
 import { isBroken, runCaveats } from "./caveats.ts";
@@ -63,6 +64,7 @@ export function firstScreen(
     ...shared,
     headline: headlineOf(verdict),
     proof: replacesProof ? [] : [...shared.proof, ...unverifiedTexts(run)],
+    measured: measuredSentences(samples, verdict),
     warnings: [...progressTexts(run), ...shared.warnings, ...environmentRemarks(samples.environment).warnings],
     caveats: runCaveats(samples, verdict),
     next: run.isRunning ? [] : [...fixSteps(verdict), ...stepsOf(verdict, shrink)],

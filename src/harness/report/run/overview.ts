@@ -42,7 +42,7 @@ import { errorsText, isUnavailable, UNAVAILABLE } from "../text/requests.ts";
 import { SIDES_LEGEND } from "../text/sides.ts";
 import { brokenRunLimit } from "./caveats.ts";
 import { classDot } from "./intervals.ts";
-import { type Period, periodTitle, STALENESS_COLUMN, stalenessFacts, widePeriods } from "./periods.ts";
+import { type Period, periodTitle, STALENESS_COLUMN, widePeriods } from "./periods.ts";
 
 const READ_MODES = ["get-linearizable", "get-serializable"] as const;
 
@@ -84,7 +84,6 @@ function metrics(samples: Samples, verdict: Verdict, scope: Scope): Html | null 
   const sentences = [
     ...(limit === null ? [] : [limit]),
     ...relistFacts(samples).map(([name, text]) => `${capitalize(name)}: ${styled(text).text}`),
-    ...stalenessFacts(verdict).map(([, text]) => `Stale data: ${styled(text).text}`),
     // That a faulted member had errors and an outage is no news.
     ...worstPlaceTexts(samples, scope.conditions.length > 0 ? ["p50"] : undefined),
     ...comparisonTexts(samples),

@@ -1,7 +1,7 @@
 /** Compares the read modes, writes and watches in each period of a run, for its summary and for its page. */
 
 import type { Staleness } from "../../metrics/scopes.ts";
-import { formatCount, formatDuration, formatRate, formatShare, plural } from "../../model/format.ts";
+import { formatDuration, formatRate, formatShare, plural } from "../../model/format.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../model/operations.ts";
 import {
   hasMeasuredRequests,
@@ -15,11 +15,9 @@ import {
 import type { Side } from "../../model/sides.ts";
 import type { IntervalRow } from "../../model/stored-run.ts";
 import { WORKLOAD_SUBJECTS, type WorkloadSubject } from "../../model/timings.ts";
-import type { Verdict } from "../../model/verdict.ts";
-import type { Fact } from "../document/result.ts";
 import { type Cell, isState, type LatencyMeasure, latencyCell, sharedTail } from "../text/indicative.ts";
 import { isUnavailable, NO_EVENTS, silenceText, UNAVAILABLE } from "../text/requests.ts";
-import { hitMembersText, SIDE_NAMES, sideLabel } from "../text/sides.ts";
+import { sideLabel } from "../text/sides.ts";
 
 /** More phases than this are shown together. */
 const PHASES_MAX = 4;
@@ -51,7 +49,7 @@ type MeasuredRow =
 
 const DURING_FAULTS = "during faults";
 export const AFTER_FAULTS = "after faults";
-export const WITHOUT_SIDES = "all or none hit";
+export const WITHOUT_SIDES = "all members";
 export const WATCH_LABEL = "watch delivery";
 
 /** The measurements of all members in one period. */
@@ -212,27 +210,6 @@ function stalenessText(ns: number): string {
   return ns === 0 ? "none" : formatDuration(ns);
 }
 
-/** How stale each side was, in one line. The most stale member follows if a fault without sides made it worse. */
-export function sideStalenessFacts(samples: Samples, verdict: Verdict): readonly Fact[] {
-  const { sides, faultsWithoutSides } = samples.overview ?? {};
-  const hitNs = sideStalenessNs("hit", samples, verdict);
-  const othersNs = sideStalenessNs("others", samples, verdict);
-  if (sides === undefined || hitNs === null || othersNs === null) return stalenessFacts(verdict);
-  const hit = `${hitNs === 0 ? "" : "up to "}${stalenessText(hitNs)} on ${hitMembersText(sides) ?? SIDE_NAMES.hit}`;
-  const others = `${stalenessText(othersNs)} on ${SIDE_NAMES.others}`;
-  // The reads of an unavailable side were served only after the heal.
-  const isHitUnavailable = sides.some(
-    (side) => side.name === "hit" && areAllUnavailable(side, ({ serializable }) => serializable === true),
-  );
-  const wasExceeded = verdict.staleness.some(
-    ({ window, worstNs }) => window === "during" && worstNs > Math.max(hitNs, othersNs),
-  );
-  return [
-    ["stale", `serializable reads may lag: ${isHitUnavailable ? others : `${hit}, ${others}`}`],
-    ...(faultsWithoutSides !== undefined && wasExceeded ? stalenessFacts(verdict) : []),
-  ];
-}
-
 function perSecond(rate: number): string {
   return formatRate(rate).replace("/s", "");
 }
@@ -252,18 +229,4 @@ export function classesOf(intervals: readonly Pick<IntervalRow, "classes">[]): r
 
 export function errorRate({ ok, failed, unknown }: RequestSummary): string {
   return formatShare(failed + unknown, ok + failed + unknown);
-}
-
-/** The member whose serializable reads were the most stale during the faults. */
-export function stalenessFacts({ staleness }: Verdict): readonly Fact[] {
-  const [worst] = staleness
-    .filter(({ stale, window }) => stale > 0 && window === "during")
-    .sort((a, b) => b.worstNs - a.worstNs);
-  if (worst === undefined) return [];
-  const { member, reads, outdated, worstNs, worstAgeNs } = worst;
-  const text =
-    outdated && worstAgeNs
-      ? `${formatCount(outdated)} of ${formatCount(reads)} serializable reads on ${member} during faults returned a value that was up to ${formatDuration(worstAgeNs)} out of date`
-      : `serializable reads on ${member} were up to ${formatDuration(worstNs)} behind during faults`;
-  return [["stale", `${text}, which that mode allows`]];
 }

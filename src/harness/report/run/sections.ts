@@ -115,7 +115,7 @@ export function account({ account: totals = [] }: Samples): Html | null {
   if (totals.length === 0) return null;
   const table = dataTable(
     [
-      { title: "request shape", kind: "name" },
+      { title: "kind of request", kind: "name" },
       "succeeded",
       "expected error or silence",
       "failed",

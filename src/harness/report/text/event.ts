@@ -181,7 +181,7 @@ function recoveryProbeText(event: Extract<RunEvent, { kind: "recovery-probed" }>
   if (event.members.length === 0) return "recovery probe: skipped, because not every member serves";
   const state = event.finalRevision === undefined ? "" : `; revision ${event.finalRevision} has the final state`;
   if (event.noSpaceErrors !== undefined) return `recovery probe: writes were rejected for lack of space${state}`;
-  return `recovery probe: every request shape (${event.shapes.length}) succeeded on ${event.members.join(", ")}${state}`;
+  return `recovery probe: every kind of request (${event.shapes.length}) succeeded on ${event.members.join(", ")}${state}`;
 }
 
 function convergedText(event: Extract<RunEvent, { kind: "converged" }>): string {

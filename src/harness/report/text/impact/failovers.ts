@@ -3,7 +3,8 @@
  * briefly: only beyond that do they name their fault and their metric.
  */
 
-import type { Span } from "../../../metrics/intervals.ts";
+import { lengthOf, type Span } from "../../../metrics/intervals.ts";
+import { SpanSet } from "../../../metrics/span-set.ts";
 import { CAMPAIGN_ELECTIONS } from "../../../model/failover.ts";
 import { formatCount, formatDuration, plural } from "../../../model/format.ts";
 import { joinMetricName, UNPROVOKED_METRIC, WHOLE_RUN } from "../../../model/metric.ts";
@@ -15,23 +16,51 @@ import { nameForThresholds, whenText } from "./context.ts";
 const NOTABLE_OUTAGE_NS = 2e9;
 /** The share of an outage that may precede a heal which caused it, since a heal is recorded once it is complete. */
 const BEFORE_HEAL_MAX = 0.1;
+/** A stall of the host that is a smaller share of an outage does not explain it. */
+const STALLED_SHARE_MIN = 0.1;
 const FAULT_NAMES_MAX = 3;
 
-/** The longest time without an acknowledged write from the first fault on; null if the run has none. */
-export function writeOutageText(samples: Samples): string | null {
-  const { outage, total, electionTimeoutNs } = samples;
-  if (outage === null) return null;
+/** How long no member acknowledged a write. Null if that was not measured, or if neither faults nor an outage came. */
+export function writePauseText(samples: Samples): string | null {
+  const { overview, stretches = [] } = samples;
+  const longest = overview?.writeOutage ?? null;
+  const outage = samples.outage ?? longest;
+  if (outage === null) {
+    const hasWritten = stretches.some(
+      ({ loop, faults, classes }) =>
+        loop === "open" &&
+        faults.length > 0 &&
+        classes.some((one) => OPERATIONS[one.class].request !== "get" && one.ok > 0),
+    );
+    return hasWritten && overview?.writeOutage === null ? "Writes never paused on all members at once" : null;
+  }
+  const earlier = longest !== null && lengthOf([longest]) > lengthOf([outage]) ? longest : null;
+  const before = earlier === null ? "" : `, and before the faults for ${spanText(earlier, samples)}`;
+  return `Writes paused on all members for ${spanText(outage, samples)}${notableText(outage, samples)}${before}`;
+}
+
+/** Such as "1.21 s, starting 5.0 s into the run". */
+function spanText(outage: Span, samples: Samples): string {
   const { startNs, endNs } = outage;
-  const text = `${isUnended(outage, samples) ? "at least " : ""}${formatDuration(endNs - startNs)} without an acknowledged write on any member, from ${(startNs / 1e9).toFixed(1)} s`;
-  if (electionTimeoutNs === undefined) return text;
-  if (endNs - startNs < Math.min(CAMPAIGN_ELECTIONS * electionTimeoutNs, NOTABLE_OUTAGE_NS)) return text;
+  const stalledNs = new SpanSet(samples.starvation ?? []).sharedNs(outage);
+  const part = stalledNs < endNs - startNs ? formatDuration(stalledNs) : "all";
+  const stall = stalledNs > STALLED_SHARE_MIN * (endNs - startNs) ? ` (${part} of it in a stall of the host)` : "";
+  const length = `${isUnended(outage, samples) ? "at least " : ""}${formatDuration(endNs - startNs)}`;
+  return `${length}${stall}, starting ${(startNs / 1e9).toFixed(1)} s into the run`;
+}
+
+/** The fault and the metric of an outage that is longer than a healthy failover; otherwise empty. */
+function notableText(outage: Span, samples: Samples): string {
+  const { total, electionTimeoutNs } = samples;
+  if (electionTimeoutNs === undefined) return "";
+  if (lengthOf([outage]) < Math.min(CAMPAIGN_ELECTIONS * electionTimeoutNs, NOTABLE_OUTAGE_NS)) return "";
   // No metric covers all writes. Each kind's outage contains this one, so the shortest comes closest.
   const outagesNs = total?.outagesNs ?? {};
   const [what] = OPERATION_CLASSES.filter((one) => OPERATIONS[one].request !== "get" && one in outagesNs).sort(
     (a, b) => (outagesNs[a] ?? 0) - (outagesNs[b] ?? 0),
   );
   const metric = what === undefined ? "" : ` (${joinMetricName({ what, where: WHOLE_RUN, measure: "outage" })})`;
-  return text + causeText(outage, samples) + metric;
+  return causeText(outage, samples) + metric;
 }
 
 /** Whether the writes were still failing when their load ended, and the outage reaches that end. */
