@@ -359,8 +359,9 @@ class SessionCheck {
     const { history } = this.#replay;
     const { key, modRevision, writer } = change;
     const got = history.stateDelivered(row);
-    // etcd's robustness reports have these two fields only for an event that says that it created its key.
-    if (got.version === UNKNOWN && got.createRevision === UNKNOWN && change.version === 1) {
+    // An event of etcd's robustness reports has the version 1 if it says that it created its key, and neither field if
+    // it says that it did not. One that says nothing has an UNRECORDED create revision.
+    if (got.version === UNKNOWN && history.events.createRevision(row) === undefined && change.version === 1) {
       this.#wrong("IsCreate", row, key, "that revision created the key", writer);
       return;
     }

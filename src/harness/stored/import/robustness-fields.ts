@@ -48,15 +48,25 @@ export function observed({ Value, ModRevision, Version }: z.infer<typeof state>)
   return { value: Value, createRevision: UNRECORDED, modRevision: ModRevision, version, lease: UNRECORDED_LEASE };
 }
 
-/** Parses one JSON object of a report. Throws `ImportError`, without a line. */
-export function parse<Schema extends z.ZodType>(schema: Schema, json: string, what: string): z.infer<Schema> {
-  let data: unknown;
+/** The first key after all that start with `prefix`, or null if there is none. */
+export function prefixEnd(prefix: string): string | null {
+  const points = Array.from(prefix, (character) => character.codePointAt(0) as number);
+  const last = points.findLastIndex((point) => point < 0x10ffff);
+  return last < 0 ? null : String.fromCodePoint(...points.slice(0, last), (points[last] as number) + 1);
+}
+
+/** Reads one JSON object of a report. Throws `ImportError`, without a line. */
+export function readObject(json: string): unknown {
   try {
-    // Lease ids are 64-bit and consecutive, so as doubles they would collide.
-    data = JSON.parse(json.replace(/("LeaseID"\s*:\s*)(-?\d+)/g, '$1"$2"'));
+    // The ids are 64-bit, and those of leases are consecutive, so as doubles they would collide.
+    return JSON.parse(json.replace(/("(?:Lease|Member)ID"\s*:\s*)(-?\d+)/g, '$1"$2"'));
   } catch {
     throw new ImportError("the object that starts here is not JSON");
   }
+}
+
+/** Throws `ImportError`, without a line. */
+export function parse<Schema extends z.ZodType>(schema: Schema, data: unknown, what: string): z.infer<Schema> {
   const parsed = schema.safeParse(data);
   if (parsed.success) return parsed.data;
   const { path, message } = parsed.error.issues[0] as z.core.$ZodIssue;

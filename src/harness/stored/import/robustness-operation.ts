@@ -1,7 +1,7 @@
 /** Decodes one operation of a report of etcd's robustness tests into a history record. */
 import { z } from "zod";
 import { excerpt, type StoreRecord } from "../../history/imported.ts";
-import type { Call, CallResult, RangeCall, TxnCompare } from "../../model/calls.ts";
+import { type Call, type CallResult, type RangeCall, type TxnCompare, UNRECORDED } from "../../model/calls.ts";
 import { ImportError } from "./input.ts";
 import { ANY_MEMBER, flag, key, list, natural, observed, parse, state, value } from "./robustness-fields.ts";
 
@@ -23,12 +23,19 @@ const txnOperation = z.strictObject({
   Put: z.strictObject({ Key: key, Value: value, LeaseID: leaseId }).prefault({}),
   Delete: z.strictObject({ Key: key }).prefault({}),
 });
+const condition = z.strictObject({
+  Key: key,
+  ExpectedRevision: natural,
+  ExpectedVersion: natural,
+  // Only reports from before May 2023 compare values. The empty value stands for a missing key.
+  ExpectedValue: value,
+});
 const input = z.strictObject({
   Type: z.enum(["range", "txn", "leaseGrant", "leaseRevoke", "defragment", "compact"]),
   Range: z.strictObject({ ...rangeFields, Revision: z.int().default(0) }).nullish(),
   Txn: z
     .strictObject({
-      Conditions: list(z.strictObject({ Key: key, ExpectedRevision: natural, ExpectedVersion: natural })),
+      Conditions: list(condition),
       OperationsOnSuccess: list(txnOperation),
       OperationsOnFailure: list(txnOperation),
     })
@@ -39,7 +46,7 @@ const input = z.strictObject({
   Compact: z.strictObject({ Revision: z.int() }).nullish(),
 });
 const result = z.strictObject({
-  KVs: list(state.extend({ Key: key })),
+  KVs: list(state.extend({ Key: key, ModRevision: natural.or(z.literal(UNRECORDED)) })),
   Count: natural,
   Deleted: natural,
 });
@@ -64,8 +71,8 @@ type Input = z.infer<typeof input>;
 type Output = z.infer<typeof output>;
 
 /** Returns nothing for an operation that can neither change nor observe the store. Throws `ImportError`. */
-export function decodeOperation(json: string): StoreRecord[] {
-  const { ClientId, Input, Call, Output, Return } = parse(operation, json, "operation");
+export function decodeOperation(data: unknown): StoreRecord[] {
+  const { ClientId, Input, Call, Output, Return } = parse(operation, data, "operation");
   if (Input.Type === "defragment" || (Input.Type === "range" && Output.Error !== "")) return [];
   const failure = failureOf(Input, Output);
   // The return time of a failed operation may be a placeholder.
@@ -105,17 +112,16 @@ function requestOf(request: Input): Call {
   const txn = required(request.Txn, "Input.Txn");
   return {
     kind: "txn",
-    compare: txn.Conditions.map(
-      ({ Key, ExpectedRevision, ExpectedVersion }): TxnCompare => ({
-        key: Key,
-        target: ExpectedVersion > 0 ? "version" : "mod",
-        result: "=",
-        operand: ExpectedVersion || ExpectedRevision,
-      }),
-    ),
+    compare: txn.Conditions.map(compareOf),
     success: txn.OperationsOnSuccess.map(stepOf),
     failure: txn.OperationsOnFailure.map(stepOf),
   };
+}
+
+function compareOf({ Key, ExpectedRevision, ExpectedVersion, ExpectedValue }: z.infer<typeof condition>): TxnCompare {
+  if (ExpectedValue !== "") return { key: Key, target: "value", result: "=", operand: ExpectedValue };
+  const target = ExpectedVersion > 0 ? "version" : "mod";
+  return { key: Key, target, result: "=", operand: ExpectedVersion || ExpectedRevision };
 }
 
 function stepOf({ Type, Range, Put, Delete }: z.infer<typeof txnOperation>): Call {

@@ -3,14 +3,14 @@ import { z } from "zod";
 import type { StoreRecord } from "../../history/imported.ts";
 import { UNRECORDED, UNRECORDED_LEASE } from "../../model/calls.ts";
 import { isCompacted } from "../../model/etcd-errors.ts";
-import { ANY_MEMBER, flag, key, list, natural, observed, parse, state, value } from "./robustness-fields.ts";
+import { ANY_MEMBER, flag, key, list, natural, observed, parse, prefixEnd, state, value } from "./robustness-fields.ts";
 
 const event = z.strictObject({
   Type: z.enum(["put-operation", "delete-operation"]),
   Key: key,
   Value: value,
   Revision: natural,
-  IsCreate: flag,
+  IsCreate: z.boolean().optional(),
   PrevValue: state.nullish(),
 });
 const watch = z.strictObject({
@@ -26,19 +26,29 @@ const watch = z.strictObject({
       Events: list(event),
       IsProgressNotify: flag,
       Revision: z.int().default(0),
-      Time: natural,
+      Time: z.int().nonnegative().optional(),
       Error: z.string().default(""),
     }),
   ),
 });
 
+/** What a watch's absent fields mean, which only the report's operations tell. */
+interface WatchDefaults {
+  /** Reports leave out a false `IsCreate` since May 2025, whereas an earlier report without it predates the field. */
+  readonly omitsFalse: boolean;
+  /** A time after all operations. A response without a time may have arrived that late. */
+  readonly endNs: number;
+}
+
 /** `watcher` is the id for its records. Returns nothing for a watch that received nothing. Throws `ImportError`. */
-export function decodeWatch(json: string, watcher: number): StoreRecord[] {
-  const { Request, Responses } = parse(watch, json, "watch");
+export function decodeWatch(data: unknown, watcher: number, { omitsFalse, endNs }: WatchDefaults): StoreRecord[] {
+  const { Request, Responses } = parse(watch, data, "watch");
   const common = { watcher, member: ANY_MEMBER };
   let needed = Request.Revision;
   const records = Responses.flatMap(
-    ({ Events, IsProgressNotify, Revision, Time: atNs, Error: error }, response): StoreRecord[] => {
+    ({ Events, IsProgressNotify, Revision, Time, Error: error }, response): StoreRecord[] => {
+      // A finding cites a record by its time, so each watch has its own.
+      const atNs = Time ?? endNs + watcher;
       const notice = { type: "watcher", ...common, atNs, response, revision: Revision, reason: "" } as const;
       // A report omits the compaction's revision, so this is the lowest that can have cancelled the watch.
       if (isCompacted(error) && Request.Revision > 0)
@@ -57,6 +67,7 @@ export function decodeWatch(json: string, watcher: number): StoreRecord[] {
         ...(Type === "delete-operation"
           ? { kind: "delete", version: 0 }
           : { kind: "put", version: IsCreate ? 1 : UNRECORDED, lease: UNRECORDED_LEASE }),
+        ...(IsCreate === undefined && !omitsFalse && { createRevision: UNRECORDED }),
         ...(PrevValue ? { previous: observed(PrevValue) } : Request.WithPrevKV ? { previous: null } : {}),
       }));
       return reason === null ? events : [...events, { ...notice, what: "unexpected", reason }];
@@ -75,11 +86,4 @@ function malformation(events: readonly z.infer<typeof event>[], header: number):
   if (events.some(({ Revision }) => Revision > header)) return `an event above its header's revision ${header}`;
   const isOdd = events.some(({ Type, Value, IsCreate }) => Type === "delete-operation" && (Value !== "" || IsCreate));
   return isOdd ? "a delete event with a value or a create revision" : null;
-}
-
-/** The first key after all that start with `prefix`, or null if there is none. */
-function prefixEnd(prefix: string): string | null {
-  const points = Array.from(prefix, (character) => character.codePointAt(0) as number);
-  const last = points.findLastIndex((point) => point < 0x10ffff);
-  return last < 0 ? null : String.fromCodePoint(...points.slice(0, last), (points[last] as number) + 1);
 }

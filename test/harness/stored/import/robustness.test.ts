@@ -221,6 +221,79 @@ test("a report that lacks a client's folder does not pass, even if the rest is c
   assert.match(headline, /a client's folder is missing/);
 });
 
+test("an absent IsCreate is unknown in a report that predates it, and false in one that omits false", async () => {
+  const codeOf = async (marker: object, event: object): Promise<number> => {
+    await checkReport(TWO_PUTS.map(([input, output]) => [input, { ...output, ...marker }]));
+    const Events = [{ Type: "put-operation", Key: "a", Value: { Value: "1" }, Revision: 2, ...event }];
+    const Responses = [{ Events, Revision: 2, Time: 100 }];
+    write("r/client-2/watch.json", JSON.stringify({ Request: { Key: "a", Revision: 1 }, Responses }));
+    return (await check(join(folder, "r"))).exitCode;
+  };
+  const earlier = { PartialResponse: false };
+  assert.equal(await codeOf(earlier, {}), 0);
+  assert.equal(await codeOf(earlier, { IsCreate: false }), 2);
+  assert.equal(await codeOf(earlier, { Value: { Value: "2" } }), 2);
+  assert.equal(await codeOf({}, {}), 2);
+});
+
+test("each earlier shape of an operation accepts etcd's response and rejects a wrong one", async () => {
+  const first = (Ops: object[], OpsResult: object[] | null, Revision: number, Conds: object[] = []): Step => [
+    { Type: "txn", Txn: { Conds, Ops } },
+    { Txn: { TxnResult: OpsResult === null, OpsResult }, Revision, Err: null, ResultUnknown: false },
+  ];
+  const putOf = (Value: string) => ({ Type: "put", Key: "a", Value: { Value }, LeaseID: 0 });
+  const read = (Value: string, revision = 3) => first([{ Type: "get", Key: "a" }], [{ Value: { Value } }], revision);
+  const swap = (Value: string, results: object[] | null) =>
+    first([putOf("3")], results, results === null ? 3 : 4, [{ Key: "a", ExpectedValue: { Value } }]);
+  const list = (KVs: object[]) => first([{ Type: "range", Key: "", WithPrefix: true }], [{ KVs }], 3);
+  const range = (KVs: object[]): Step => [
+    { Type: "range", Range: { Key: "a", WithPrefix: true, Limit: 0 } },
+    { Range: { KVs, Count: KVs.length }, Revision: 3, PartialResponse: false, Err: null },
+  ];
+  const ofMember = (revision: number): Step => [TWO_PUTS[0][0], { ...applied(revision), MemberID: LEASE }];
+  const lost: Step = [first([putOf("9")], null, 0)[0], { Err: {}, ResultUnknown: false }];
+  const latest = kv("a", "2", 3, 0);
+  const cases: readonly (readonly [right: Step[], wrong: Step[]])[] = [
+    [[read("2")], [read("1")]],
+    [[read("2")], [read("")]],
+    [[swap("2", [{}])], [swap("2", null)]],
+    [[swap("", null)], [swap("1", [{}])]],
+    [[list([latest])], [list([])]],
+    [[range([latest])], [range([A])]],
+    [[ofMember(4)], [ofMember(3)]],
+    [[lost, read("9", 4)], [read("9", 4)]],
+  ];
+  for (const [i, steps] of cases.entries()) {
+    const codes: number[] = [];
+    for (const last of steps) codes.push((await checkReport([...TWO_PUTS, ...last])).exitCode);
+    assert.deepEqual(codes, [0, 2], `case ${i}`);
+  }
+});
+
+test("a watch response without its request is checked event by event, in both earlier layouts", async () => {
+  const layouts = {
+    "client-1/operations.json": (Value: string) => [
+      "client-2/watch.json",
+      { Events: [{ Op: { Type: "put", Key: "a", Value: { Value } }, Revision: 3 }], Revision: 3, Time: 100 },
+    ],
+    "full-history.json": (value: string) => [
+      "member-0/responses.json",
+      { Header: { revision: 3 }, Events: [{ kv: { key: btoa("a"), value: btoa(value), mod_revision: 3 } }] },
+    ],
+  };
+  const steps = TWO_PUTS.map(([input, output]): Step => [input, { ...output, ResultUnknown: false }]);
+  for (const [operations, watchOf] of Object.entries(layouts)) {
+    rmSync(join(folder, "r"), { recursive: true, force: true });
+    write(`r/${operations}`, serialize(steps).join(""));
+    const codes: number[] = [];
+    for (const [file, response] of [watchOf("2"), watchOf("1")]) {
+      write(`r/${file}`, JSON.stringify(response));
+      codes.push((await check(join(folder, "r"))).exitCode);
+    }
+    assert.deepEqual(codes, [0, 2], operations);
+  }
+});
+
 test("unknown requests and fields, and truncated files, are refused", async () => {
   const cases: readonly (readonly [Step, RegExp])[] = [
     [[{ Type: "moveLeader" }, {}], /Input\.Type/],
