@@ -11,10 +11,25 @@ const ATTEMPTS = PAUSES_MS.length + 1;
 /** A server's Retry-After counts only up to this. */
 const PAUSE_MAX_MS = 60_000;
 /** The lines of Go and git about a server. A compiler's error may have the same words, such as "unexpected EOF". */
-const ABOUT_A_SERVER = /https?:\/\/|RPC failed/;
-/** Their words for an overloaded server, and for a connection that was lost or has stalled. */
-const MAY_PASS =
-  /(?:: |HTTP )(?:408|429|5\d\d)\b|\bEOF\b|connection (?:was )?reset|time(?:d )?out|stream error|empty reply|transfer closed|end of response|RPC failed; curl|temporary failure/i;
+const ABOUT_A_SERVER =
+  /https?:\/\/|\b(?:dial|read|write) (?:tcp|udp)|\b(?:http2|net\/http): |stream error: stream ID|RPC failed|^\s*(?:ssh|fetch-pack): |^\s*fatal: (?:early EOF|the remote end|unable to connect)/;
+/** Their words for a failure that may pass. A missing module, a refused login and an untrusted certificate do not. */
+const MAY_PASS: readonly RegExp[] = [
+  // The server is overloaded or restarts.
+  /(?:: |HTTP |response )(?:408|429|5\d\d)\b|bad gateway|service unavailable|GOAWAY/i,
+  // No connection came about.
+  /connection refused|actively refused|(?:failed|unable|couldn't|could not) (?:to )?connect|no route to host/i,
+  /(?:network|host) is (?:unreachable|down)|cannot assign requested address|could not be established/i,
+  // A name server did not answer. Unlike Go, git has the same words for a name that does not exist.
+  /temporary failure|server misbehaving|try again|could not resolve (?:host|proxy)/i,
+  // The connection has stalled.
+  /time(?:d )?out|\bdeadline\b|operation too slow/i,
+  // The connection or its stream was lost.
+  /\bEOF\b|connection (?:was )?(?:reset|lost|loss|broken|abort|closed|error|force closed)|broken pipe|hung up/i,
+  /closed (?:idle|network) connection|client conn (?:is closed|not usable)|unexpected disconnect|forcibly closed/i,
+  /stream (?:error|closed)|not closed cleanly|framing layer|empty reply|transfer closed|end of response|RPC failed; curl/i,
+  /(?:recv|send) failure|bad record MAC|tls: internal error|SSL_ERROR_SYSCALL|non-properly terminated|in the pull function/i,
+];
 
 /** A failure that another attempt may not have. */
 export class TransientError extends TargetError {
@@ -63,6 +78,6 @@ export async function withAttempts<Result>(
 function transientErrorOf({ stderr, signal }: CommandFailure): TransientError | null {
   // A command that was killed at its timeout has used up its time.
   if (signal !== null) return null;
-  const line = stderr.split("\n").find((text) => ABOUT_A_SERVER.test(text) && MAY_PASS.test(text));
+  const line = stderr.split("\n").find((text) => ABOUT_A_SERVER.test(text) && MAY_PASS.some((one) => one.test(text)));
   return line === undefined ? null : new TransientError(`a download failed (${line.trim()})`, "try again later");
 }

@@ -149,5 +149,8 @@ for (const [program, version, variable] of [
       const error = await machine.find(`etcd@${version}`).then(assert.fail, (failed) => failed);
       assert.equal(pauses.splice(0).length, expected, error.message);
     }
+    server.closeAllConnections();
+    await once(server.close(), "close");
+    await assert.rejects(machine.find(`etcd@${version}`), /after 3 attempts, .*connect/);
   });
 }
