@@ -47,8 +47,10 @@ export async function measureRoundTrips(
     const close = (): void => client.close();
     signal.addEventListener("abort", close, { once: true });
     try {
-      // A handshake takes round trips and bytes of its own, which must not count as the link's.
-      if (tls !== undefined) await timeProbe(client, { ...probe, bytes: 0 });
+      // The handshakes of HTTP/2 and TLS, and a login, take round trips of their own, which must not count as the
+      // link's. A probe of the quorum connects past the delayed links, so there a plain handshake costs nothing.
+      if (probe.confirmedBy === "member" || tls !== undefined || user !== undefined)
+        await timeProbe(client, { ...probe, bytes: 0 });
       const untilMs = nodeClock.monotonicMs() + SAMPLING_MS;
       const samplesMs = [await timeProbe(client, probe)];
       while (samplesMs.length < SAMPLES && nodeClock.monotonicMs() < untilMs)
