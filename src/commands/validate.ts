@@ -18,7 +18,7 @@ import {
 } from "../harness/model/costs.ts";
 import { plural } from "../harness/model/format.ts";
 import { type MetricUnit, splitMetricName } from "../harness/model/metric.ts";
-import { isDeclaredDisposable, isExternal, type Plan, type Runtime, withoutOfficial } from "../harness/model/plan.ts";
+import { isDeclaredDisposable, isExternal, type Plan, type Runtime } from "../harness/model/plan.ts";
 import { fileKindsOf } from "../harness/plan/file-kind.ts";
 import { scaleOf } from "../harness/plan/scale.ts";
 import { noSuchPlan } from "../harness/plan/shipped.ts";
@@ -39,6 +39,7 @@ import type { Suite } from "../harness/suite/suite.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { parseTargetFile } from "../harness/targets/file/parse.ts";
 import { whyTargetMissing } from "../harness/targets/missing.ts";
+import { isSameTarget } from "../harness/targets/same-target.ts";
 import { type Command, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
 import { argument, option, repeatable } from "./shared/option.ts";
@@ -219,11 +220,10 @@ async function validateSuite(file: string, text: string, written: object, option
   return { kind: "suite", name, plans, ...(warnings.length > 0 && { warnings }) };
 }
 
-/** A suite matches targets by their text, so a known failure of `etcd=bin/etcd` does not apply to `etcd=./bin/etcd`. */
 function ignoredKnown({ known }: Suite, target: string): readonly string[] {
   return [...new Set(known.map((one) => one.target))]
-    .filter((other) => withoutOfficial(other) !== withoutOfficial(target))
-    .map((other) => `the known failures of ${other} are ignored, because the target is written as ${target}`);
+    .filter((other) => !isSameTarget(other, target))
+    .map((other) => `the known failures of ${other} are ignored, because the target is ${target}`);
 }
 
 function described(name: string, plan: Plan, more: readonly string[], others: readonly string[]): ValidatedPlan {

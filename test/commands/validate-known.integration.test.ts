@@ -1,9 +1,13 @@
 /** `validate` on a file for `--known`, alone and with its suite. */
+
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { copyFileSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
 import { type TestContext, test } from "node:test";
 import { validate } from "../../src/commands/validate.ts";
+import { BUILT_IN } from "../../src/harness/registry.ts";
+import { loadSuite } from "../../src/harness/suite/load.ts";
+import { knownOf } from "../../src/harness/suite/result/known.ts";
 import { temporaryDirectory } from "../harness/cluster/support.ts";
 import { faultline } from "../support/faultline.ts";
 
@@ -57,6 +61,28 @@ test("with --known, the answer names the file instead of the metrics, and warns 
   assert.equal(code, 0);
   assert.ok(stdout.startsWith(`The suite pull-request and the known failures in ${file} are valid, with `), stdout);
   assert.deepEqual(stdout.match(/the known failures of .*/g), [
-    "the known failures of etcd=bin/etcd are ignored, because the target is written as ts",
+    "the known failures of etcd=bin/etcd are ignored, because the target is ts",
   ]);
+});
+
+test("a known failure applies to its target under any path to the same file, and to no other", async (t) => {
+  const file = fileWith(t, "");
+  const folder = dirname(file);
+  mkdirSync(join(folder, "bin"));
+  for (const name of ["etcd", "other"]) writeFileSync(join(folder, "bin", name), "");
+  symlinkSync("bin", join(folder, "link"));
+  copyFileSync(new URL("../../../workloads/targets/kine.yaml", import.meta.url), join(folder, "bin", "store.yaml"));
+  const applies = async (known: string, target: string): Promise<boolean> => {
+    writeFileSync(file, LEASE.replace("target: ts", `target: "${known}"`));
+    const suite = await loadSuite("pull-request", { registry: BUILT_IN, target: [target], known: [file] });
+    return knownOf(suite.known, { plan: "failover", target }).length > 0;
+  };
+  const target = `etcd=${folder}/bin/etcd`;
+  assert.equal(await applies(`etcd=${relative(".", folder)}/link/./etcd`, target), true);
+  assert.equal(await applies("etcd=bin/etcd", target), true);
+  assert.equal(await applies("link/store.yaml", `${folder}/bin/store.yaml`), true);
+  assert.equal(await applies(`etcd@git:${folder}/link/#main`, `etcd@git:${folder}/bin#main`), true);
+  assert.equal(await applies(`etcd@git:${folder}/link#next`, `etcd@git:${folder}/bin#main`), false);
+  assert.equal(await applies("etcd=bin/other", target), false);
+  assert.equal(await applies(`${target}+failpoints`, target), false);
 });

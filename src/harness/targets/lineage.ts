@@ -3,6 +3,7 @@
 import type { EtcdSource, GitSource, LaunchedTarget } from "../model/plan.ts";
 import { PlanError } from "../plan/error.ts";
 import { type Line, poolsOf, type Revision } from "./revision.ts";
+import { isSamePath } from "./same-target.ts";
 import { GO_SOURCE } from "./source/build-go.ts";
 import { TS_SOURCE } from "./source/build-ts.ts";
 import { CommitLines } from "./source/commit-lines.ts";
@@ -60,7 +61,7 @@ export function mayHaveLineage(good: LaunchedTarget, bad: LaunchedTarget): boole
   if (from?.kind === "version" && to?.kind === "version")
     return FINAL_RELEASE.test(from.version) && FINAL_RELEASE.test(to.version);
   if (from?.kind !== "git" || to?.kind !== "git") return false;
-  return from.repository === to.repository && from.revision !== undefined && to.revision !== undefined;
+  return isSamePath(from.repository, to.repository) && from.revision !== undefined && to.revision !== undefined;
 }
 
 export function sourceOf(target: LaunchedTarget): EtcdSource | null {

@@ -11,6 +11,8 @@ import { Renames } from "./renames.ts";
 
 /** A path, a checkout or an image, with its store and suffixes. Bare `ts` and `etcd`, and releases, do not match. */
 const OWN_BUILD = new RegExp(`^(etcd@image(?=:)|(?:etcd|ts)(?==|@git:)).*?(${SUFFIXES_PATTERN})$`, "s");
+/** A target file's name and version, without its folder. */
+const TARGET_FILE = /^(?![a-z][a-z0-9-]*[=@:])(?:.*\/)?([^/]+\.(?:ya?ml|json)(?:@[^/@]+)?)$/is;
 
 type Listing = Pick<SuiteRun, "suite" | "startedAt" | "runs" | "shard" | "gate">;
 
@@ -105,12 +107,12 @@ export class Successions {
   }
 }
 
-/** Whether both targets are paths or checkouts of one store, or both images, with the same suffixes. */
+/** Whether both targets are paths or checkouts of one store or images, with equal suffixes, or files of one name. */
 export function canReplace(a: string, b: string): boolean {
   return kindOf(a) !== null && kindOf(a) === kindOf(b);
 }
 
-/** Whether the target is a path, a checkout or an image, which may share its series with others. */
+/** Whether the target is a path, a checkout, an image or a file, which may share its series with others. */
 export function isReplaceable(target: string): boolean {
   return kindOf(target) !== null;
 }
@@ -204,7 +206,9 @@ function lineupsOf({ suite, startedAt, runs }: Listing, renames: Renames): Reado
 /** A history has only a target's text, which is read here without the registry that ran it. */
 function kindOf(target: string): string | null {
   const [, store, suffixes = ""] = OWN_BUILD.exec(target) ?? [];
-  return store === undefined ? null : `${store}${suffixes.split("+").sort().join("+")}`;
+  return store === undefined
+    ? (TARGET_FILE.exec(target)?.[1] ?? null)
+    : `${store}${suffixes.split("+").sort().join("+")}`;
 }
 
 function keyOf({ suite, plan, target }: Tracked): string {

@@ -1,4 +1,5 @@
 /** Reads a file for `--known`: adds its entries to a suite's known failures, or validates it on its own. */
+import { dirname } from "node:path";
 import { displayName } from "../../../env/node/text-files.ts";
 import { CONFORMANCE_CHECKS } from "../../model/failure.ts";
 import { PlanError } from "../../plan/error.ts";
@@ -6,6 +7,7 @@ import { refuseOtherKind } from "../../plan/file-kind.ts";
 import { type PlanText, readPlanText } from "../../plan/text.ts";
 import type { Registry } from "../../registry.ts";
 import { readInputFile } from "../../run/plan-file.ts";
+import { referredTarget } from "../../targets/same-target.ts";
 import { isSelfCheck } from "../kinds/catalogue.ts";
 import { knownRowErrors } from "../kinds/conformance.ts";
 import { LIVENESS } from "../result/known.ts";
@@ -58,7 +60,7 @@ export function validateKnownFile(text: string, file: string, registry: Registry
   });
 }
 
-/** `file` is only named in errors. Throws `PlanError`. */
+/** `file` is named in errors, and paths may start at its folder. Throws `PlanError`. */
 function parseKnownFile(
   text: string,
   file: string,
@@ -71,7 +73,7 @@ function parseKnownFile(
       `${file}: expected a list, with lines such as "- { target: ts, plan: failover, check: lease }"`,
     );
   const written = Array.isArray(read.value) ? underKnown(read) : read;
-  const known = readKnown(written);
+  const known = readKnown(written).map((one) => ({ ...one, target: referredTarget(one.target, dirname(file)) }));
   const invalid = knownTargetErrors(known, kinds);
   if (invalid.length > 0) throw written.toError(invalid);
   return { known, written };

@@ -12,6 +12,7 @@ import type { Registry } from "../../registry.ts";
 import { secretsIn } from "../../secrets/find.ts";
 import { addSecrets } from "../../secrets/known.ts";
 import { locatedTarget, refuseUntrusted } from "../../targets/file/consent.ts";
+import { isSameTarget, referredTarget } from "../../targets/same-target.ts";
 import { type EntrySpec, type FitOnTarget, type ListedEntry, plansOf } from "../entry.ts";
 import type { PlanRequest } from "../fit/entry-plan.ts";
 import { bugPlanName } from "../kinds/bug-plans.ts";
@@ -134,6 +135,9 @@ export async function parseSuite(
     entries: withCoreFirst(extended.suite.entries, data.core).filter(({ targets }) => targets.length > 0),
     leftOut: entries.filter(({ targets }) => targets.length === 0),
     known: suite.known.flatMap((known) => forEachTarget(known, entries, targetKinds)),
+    accepted: suite.accepted.flatMap((one) =>
+      one.target === undefined ? one : spellingsOf(one.target, entries).map((target) => ({ ...one, target })),
+    ),
   };
 }
 
@@ -175,17 +179,25 @@ function listedEntry(spec: EntrySpec, results: readonly (FoundPlan | string)[]):
   return found.slice(0, 1).map(({ argument, registry }) => ({ ...spec, argument, registry, targets, fits }));
 }
 
-/** Replaces an entry for any Go etcd with one for each that the suite runs. */
+/** An entry for each target of the suite that `known` means, as the suite spells it. */
 export function forEachTarget(
   known: KnownFailure,
   entries: readonly ListedEntry[],
   kinds: Registry["targets"],
 ): readonly KnownFailure[] {
-  if (known.target !== ANY_GO_ETCD) return [known];
+  if (known.target !== ANY_GO_ETCD) return spellingsOf(known.target, entries).map((target) => ({ ...known, target }));
   const goKinds = kinds.filter(({ implementation }) => implementation === "go-etcd");
   return [...new Set(entries.flatMap(({ targets }) => targets).map(withoutOfficial))]
     .filter((target) => parseTarget(target, goKinds) !== null)
     .map((target) => ({ ...known, target }));
+}
+
+/** The texts under which the entries run `target`, since results are matched by text. Itself if none runs it. */
+function spellingsOf(target: string, entries: readonly ListedEntry[]): readonly string[] {
+  const all = new Set(entries.flatMap(({ targets }) => targets));
+  // `+official` is no spelling of a path: it has a history of its own, and `knownOf` disregards it.
+  const same = [...all].filter((one) => withoutOfficial(one) !== withoutOfficial(target) && isSameTarget(one, target));
+  return all.has(target) || same.length === 0 ? [target, ...same] : same;
 }
 
 /** Rewrites the paths of target files, which are relative to the suite, for the working directory. */
@@ -193,6 +205,8 @@ function withTargetsIn(folder: string, data: SuiteSettings): SuiteSettings {
   const locate = (text: string): string => locatedTarget(text, folder);
   const one = <T extends { readonly target?: string | undefined }>(item: T): T =>
     item.target === undefined ? item : { ...item, target: locate(item.target) };
+  const referring = <T extends { readonly target?: string | undefined }>(item: T): T =>
+    item.target === undefined ? item : { ...item, target: referredTarget(locate(item.target), folder) };
   const list = (part: (typeof LISTS)[number]): readonly EntrySettings[] =>
     data[part].map((entry) => (entry.targets === undefined ? entry : { ...entry, targets: entry.targets.map(locate) }));
   return {
@@ -202,8 +216,8 @@ function withTargetsIn(folder: string, data: SuiteSettings): SuiteSettings {
     against: data.against && locate(data.against),
     reference: data.reference && locate(data.reference),
     mustFail: data.mustFail && one(data.mustFail),
-    known: data.known.map(one),
-    accepted: data.accepted.map(one),
+    known: data.known.map(referring),
+    accepted: data.accepted.map(referring),
   };
 }
 

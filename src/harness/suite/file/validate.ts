@@ -4,10 +4,11 @@ import { withDefaultCostLimits } from "../../bench/costs/limits.ts";
 import { knownMetrics } from "../../metrics/known.ts";
 import { Renames } from "../../metrics/trends/renames.ts";
 import { canReplace } from "../../metrics/trends/successions.ts";
-import { type Plan, withoutOfficial } from "../../model/plan.ts";
+import type { Plan } from "../../model/plan.ts";
 import type { SuiteRun } from "../../model/suite-run.ts";
 import type { ValidationError } from "../../plan/text.ts";
 import { BUGS } from "../../policy/known-issues.ts";
+import { isSameTarget } from "../../targets/same-target.ts";
 import { comparesPrevious, isBugPlan, type ListedEntry, plansOf } from "../entry.ts";
 import { bugPlanName } from "../kinds/bug-plans.ts";
 import { entryKind, needsPrevious, usesPrevious } from "../kinds/catalogue.ts";
@@ -192,7 +193,7 @@ export function knownErrors(
     if (entry === undefined) return notOneOf(["known", i, "plan"], "plan", plan, names);
     const ofKeys = knownKeyErrors(failure, ["known", i]);
     if (ofKeys.length > 0) return ofKeys;
-    const isListed = entry.targets.map(withoutOfficial).includes(withoutOfficial(target));
+    const isListed = entry.targets.some((one) => isSameTarget(one, target));
     const ofTarget =
       otherTargets || isListed || target === ANY_GO_ETCD || entry.targets.length === 0
         ? []
@@ -229,7 +230,8 @@ function acceptedErrors(
       );
     const of = plan === undefined ? "of these plans" : "of that plan";
     const [targets, metrics] = [entries.flatMap((one) => one.targets), entries.flatMap(plansOf).flatMap(metricNamesOf)];
-    const mayBeReplaced = target !== undefined && targets.some((one) => canReplace(one, target));
+    const mayBeReplaced =
+      target !== undefined && targets.some((one) => canReplace(one, target) || isSameTarget(one, target));
     return [
       ...(otherTargets || mayBeReplaced ? [] : oneOf("target", `target ${of}`, target, targets)),
       ...oneOf("metric", `metric ${of}`, metric, metrics),

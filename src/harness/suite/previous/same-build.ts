@@ -4,6 +4,7 @@ import type { BuildIdentity } from "../../model/build.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import { parseTarget } from "../../plan/target.ts";
 import { areSameBuilds, sameBuildText } from "../../targets/same-build.ts";
+import { isSameTarget } from "../../targets/same-target.ts";
 import { comparesPrevious } from "../entry.ts";
 import type { Job } from "../schedule.ts";
 
@@ -23,7 +24,7 @@ export function sameBuildWarnings(jobs: readonly Job[], against: string | null):
 function hasRunSameBuilds(job: Job, against: string): boolean {
   const builds = buildsOf(job);
   // The previous build need not run if the target is within every margin.
-  if (builds === null) return job.target === against && comparesPrevious(job.entry) && job.ended.length > 0;
+  if (builds === null) return isSameTarget(job.target, against) && comparesPrevious(job.entry) && job.ended.length > 0;
   const previous = parseTarget(against, job.entry.registry.targets);
   const tested = parseTarget(job.target, job.entry.registry.targets);
   return previous !== null && tested !== null && areSameBuilds([previous, tested], builds);

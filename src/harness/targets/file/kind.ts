@@ -64,6 +64,12 @@ export function isTargetPath(text: string): boolean {
   return FILE_NAME.test(split(text)?.source ?? "");
 }
 
+/** The file that `text` names by its path or as a shipped one, which need not exist. Null for any other target. */
+export function targetFileOf(text: string): { readonly file: string; readonly version: string | undefined } | null {
+  const named = split(text);
+  return named && { file: fileOf(named.source), version: named.version };
+}
+
 /**
  * Reads the target's file again, for its commands. Plans do not store them, because they may hold passwords. Throws
  * `TargetError` if the file is no longer the one that the plan was loaded with.
