@@ -55,12 +55,16 @@ export function suiteListing(suite: Suite, warnings: readonly string[]): Printou
       timeText(sum(bugJobs.map(({ entry }) => expectedMs(entry, []))) / bugJobs.length),
       [...new Set(bugJobs.map(({ target }) => target))].join(", "),
     ]);
+  const needingAgainst = only === undefined ? [...new Set(suite.leftOut.map((entry) => entry.name))] : [];
   const title = only === undefined ? `suite ${name}` : `a part of suite ${name}`;
   const lines = [
     `${title}, with a budget of ${timeText(budgetMs)}${against === null ? "" : `, against ${against}`}`,
     "",
     formatTable([["entry", "kind", "each run", "targets"], ...rows], (column) => column !== TIME_COLUMN),
     "",
+    ...(needingAgainst.length === 0
+      ? []
+      : [`Left out unless --against names a build of a target's store: ${needingAgainst.join(", ")}.`]),
     ...warnings.map((warning) => `warning: ${warning}`),
     "--only ENTRY runs chosen entries, without the self-checks.",
   ];
@@ -72,6 +76,7 @@ export function suiteListing(suite: Suite, warnings: readonly string[]): Printou
       against,
       only,
       entries,
+      needingAgainst,
       bugs,
       bugsNeedingRoot,
       bugsLeftOut: leftOutBugPlans(suite),

@@ -55,6 +55,10 @@ export const KILLED = "the run was killed or did not finish";
 export const OUTAGE_ADVICE =
   "Make the fault last longer than the threshold's limit, and the load outlast the fault. If those members cannot serve during the fault, as an isolated one cannot, set the threshold on the other side, or limit the time after the heal with `request.run.recovery`.";
 
+/** The advice for a lower bound of anything but an outage. */
+export const CUT_SHORT_ADVICE =
+  "For a watch latency, remove whatever cancels watches, such as compactions. Otherwise, let the load go on for longer after the last fault.";
+
 /** What each cause means and what the user can do about it, as Markdown for results and docs/reference/causes.md. */
 export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; readonly advice: string }>> = {
   "check-threw": {
@@ -181,8 +185,7 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   },
   "lower-bound": {
     meaning: "A metric may be worse than measured, because the measurement was cut short.",
-    advice:
-      "For an outage that lasted until the heal, make the fault last longer than the threshold's limit, but only if those members can serve during it. If they cannot, set the threshold on the other side or on `request.run.recovery`. For a watch latency, remove whatever cancels watches, such as compactions. Otherwise, let the load go on for longer after the last fault.",
+    advice: `For an outage that lasted until the heal, make the fault last longer than the threshold's limit, but only if those members can serve during it. If they cannot, set the threshold on the other side or on \`request.run.recovery\`. ${CUT_SHORT_ADVICE}`,
   },
   "too-few-runs": {
     meaning: "A series of runs has too few conclusive runs for a verdict.",

@@ -6,7 +6,7 @@ import type { Interval } from "../../metrics/intervals.ts";
 import { measureOf } from "../../metrics/measures.ts";
 import { hasOpenLoopInterval } from "../../metrics/open-loop.ts";
 import { cpuLimitText } from "../../model/cores.ts";
-import { NO_METRICS_ADVICE, OUTAGE_ADVICE } from "../../model/doubts.ts";
+import { CUT_SHORT_ADVICE, NO_METRICS_ADVICE, OUTAGE_ADVICE } from "../../model/doubts.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { HEALTHY, type Metric, OPEN_LOOP, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { about, classified, type Evidence, withSuffix } from "../../model/outcome.ts";
@@ -109,7 +109,9 @@ export function thresholdEvidence(result: ThresholdResult): Evidence {
       KINDS[result.verdict],
       result.isLowerBound || result.isIncomplete ? "lower-bound" : "too-few-samples",
     ),
-    ...(result.isLowerBound && splitMetricName(result.figure)?.measure === "outage" && { advice: OUTAGE_ADVICE }),
+    ...(result.isLowerBound && {
+      advice: splitMetricName(result.figure)?.measure === "outage" ? OUTAGE_ADVICE : CUT_SHORT_ADVICE,
+    }),
     ...(result.isIncomplete && { advice: result.hidesCalls ? HIDDEN_CALLS_ADVICE : UNSEEN_CALLS_ADVICE }),
     ...(result.isSparse && { advice: SPARSE_ADVICE }),
     ...(result.lacksMetrics && { advice: NO_METRICS_ADVICE }),

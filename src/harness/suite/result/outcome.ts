@@ -120,7 +120,9 @@ export function mostlySkipped(
   return [...groupBy(entries, ({ target }) => target)].flatMap(([target, own]) => {
     const total = new Set(own.map(({ plan }) => plan)).size;
     const unfit = new Set(own.filter(({ isUnfit }) => isUnfit).map(({ plan }) => plan)).size;
-    const text = `${unfit} of the ${total} entries for ${target} test what it does not have`;
+    const which =
+      total === 1 ? "the only entry" : unfit === total ? `all ${total} entries` : `${unfit} of the ${total} entries`;
+    const text = `${which} for ${target} ${total === 1 ? "tests" : "test"} what it does not have`;
     return 2 * unfit > total ? [{ target, text }] : [];
   });
 }
