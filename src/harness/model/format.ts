@@ -75,7 +75,26 @@ export function formatShare(part: number, whole: number): string {
   if (whole === 0) return NO_VALUE;
   const percent = (100 * part) / whole;
   if (percent === 0 || percent === 100) return `${percent} %`;
-  return percent < 0.01 ? "<0.01 %" : `${significant(percent)} %`;
+  return `${percentDigits(percent, percent < 0.01 ? "0" : significant(percent))} %`;
+}
+
+/** A share as a percentage: "12.5 %". By default, it has up to three significant digits. */
+export function formatPercent(share: number, decimals?: number): string {
+  // Without the last digits, a sum of shares that misses 1 only by rounding errors is 100 %.
+  const percent = Number((100 * share).toPrecision(12));
+  const rounded = decimals === undefined ? String(Number(percent.toPrecision(3))) : percent.toFixed(decimals);
+  return `${percentDigits(percent, rounded)} %`;
+}
+
+/**
+ * The `rounded` digits of a percentage, unless they would wrongly claim none or all. It then gets the decimals that
+ * tell it apart, as in "99.96", or a bound, as in ">99.99".
+ */
+export function percentDigits(percent: number, rounded: string): string {
+  const claim = Number(rounded);
+  if ((claim !== 0 && claim !== 100) || claim === percent) return rounded;
+  if (Math.abs(percent - claim) < 0.01 - 1e-9) return percent < claim ? `>${claim - 0.01}` : `<${claim + 0.01}`;
+  return Number(percent.toFixed(1)) === claim ? percent.toFixed(2) : percent.toFixed(1);
 }
 
 /** A metric's value in its unit. */
@@ -84,7 +103,7 @@ export function formatMetric({ value, unit }: Pick<Metric, "value" | "unit">): s
     case "ns":
       return formatDuration(value);
     case "share":
-      return `${Number((value * 100).toPrecision(3))} %`;
+      return formatPercent(value);
     case "per-second":
       return formatRate(value);
     case "bytes":
@@ -121,7 +140,11 @@ export function formatChange(ratio: number, decimals?: number): string {
   if (ratio < 0.01) return `-${Math.min(99.9, 100 * (1 - ratio)).toFixed(1)} %`;
   const percent = 100 * (ratio - 1);
   const size = Math.abs(percent).toFixed(decimals ?? (Math.abs(percent) < 9.95 ? 1 : 0));
-  return Number(size) === 0 ? "0 %" : `${percent < 0 ? "-" : "+"}${size} %`;
+  // A ratio that is computed through logarithms misses 1 by rounding errors.
+  if (Math.abs(percent) < 1e-9) return "0 %";
+  // A bound cannot follow a sign, and no measurement shows the direction of so small a change.
+  if (Math.abs(percent) < 0.01 - 1e-9) return "~0 %";
+  return `${percent < 0 ? "-" : "+"}${percentDigits(Math.min(Math.abs(percent), 99.99), size)} %`;
 }
 
 /** Whether a ratio exceeds 10% in either direction. Smaller changes are within the noise of single runs. */

@@ -3,7 +3,7 @@ import { sum } from "../../../base/sum.ts";
 import { measureOf } from "../../metrics/measures.ts";
 import type { Bottleneck, DiskUse, RateStep, Resource } from "../../model/capacity.ts";
 import { cpuLimitText } from "../../model/cores.ts";
-import { formatDuration, formatRate } from "../../model/format.ts";
+import { formatDuration, formatPercent, formatRate } from "../../model/format.ts";
 import { OPERATIONS } from "../../model/operations.ts";
 import { BUSY_SHARE, type Host, largestUser, limitedCores, otherCores, SATURATED_CORES } from "./limiter.ts";
 
@@ -116,13 +116,13 @@ function hostText(step: RateStep, setting: Setting): string {
   const { hostCores, stolenCores } = step.resources;
   if (hostCores === null) return "not measured";
   const others = otherCores(step.resources, setting);
-  const busy = Math.min(100, Math.round((100 * hostCores) / setting.cores));
+  const busy = formatPercent(Math.min(1, hostCores / setting.cores), 0);
   const steal = (stolenCores ?? 0) < 0.005 ? "" : `, and CPU steal took ${cores(Number(stolenCores))}`;
-  const text = `other programs used ${cores(others)}${steal}; in all, the host's ${setting.cores} cores were ${busy} % busy`;
+  const text = `other programs used ${cores(others)}${steal}; in all, the host's ${setting.cores} cores were ${busy} busy`;
   const limit = setting.cpuLimit?.cores;
   if (limit === undefined) return text;
-  const used = Math.min(100, Math.round((100 * limitedCores(step.resources, setting)) / limit));
-  return `${text}, and the run used ${used} % of ${cpuLimitText(limit, setting.cpuLimit?.isHidden)}`;
+  const used = formatPercent(Math.min(1, limitedCores(step.resources, setting) / limit), 0);
+  return `${text}, and the run used ${used} of ${cpuLimitText(limit, setting.cpuLimit?.isHidden)}`;
 }
 
 function cores(used: number): string {

@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 import type { StopSignal } from "../../model/events.ts";
-import { formatDuration, NO_VALUE } from "../../model/format.ts";
+import { formatDuration, formatPercent, NO_VALUE } from "../../model/format.ts";
 import { decideOutcome, headlineOf, interruptEvidence } from "../../model/outcome.ts";
 import { THRESHOLD_STATUS } from "../../model/threshold.ts";
 import { costBlocks, profileBlocks } from "../../report/difference/blocks.ts";
@@ -193,7 +193,7 @@ export function calibrationDocument(calibration: Calibration, interruptedBy: Sto
       ...interruptEvidence(name, interruptedBy),
     ],
   );
-  const percent = (share: number): string => `${(share * 100).toFixed(1)} %`;
+  const percent = (share: number): string => formatPercent(share, 1);
   const facts = [
     [
       "spread",

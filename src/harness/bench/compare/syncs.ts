@@ -5,6 +5,7 @@ import type { EtcdClient } from "../../../client/client.ts";
 import { compare, op } from "../../../client/txn.ts";
 import { clientOf } from "../../cluster/client.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
+import { formatPercent } from "../../model/format.ts";
 import type { Evidence, Outcome } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import { loadDurationMs } from "../../model/plan.ts";
@@ -90,8 +91,7 @@ function probeKey(prefix: string): string {
 export function unsynced({ flushed, isOwnCount }: SyncProbe): string | null {
   if (flushed === null || flushed === 1) return null;
   const lack = isOwnCount ? "its own metrics count no WAL sync" : "no disk was flushed";
-  const percent = Math.floor(flushed * 100);
-  return `acknowledges puts before they are synced: with one put at a time, ${lack} for ${100 - percent} % of them`;
+  return `acknowledges puts before they are synced: with one put at a time, ${lack} for ${formatPercent(1 - flushed, 0)} of them`;
 }
 
 /** Says what is missing if no flush of a disk has shown that the build under test, `name`, syncs. */

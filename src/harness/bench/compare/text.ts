@@ -3,7 +3,7 @@
 import { groupBy } from "../../../base/group-by.ts";
 import { buildText, labelWithOrigin } from "../../model/build.ts";
 import { type Caveat, inComparison } from "../../model/caveats.ts";
-import { formatMetric, plural } from "../../model/format.ts";
+import { formatMetric, formatPercent, plural } from "../../model/format.ts";
 import { qualifierText } from "../../model/qualifier-texts.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
 import { valueCaveats } from "../../report/text/caveats.ts";
@@ -49,7 +49,7 @@ export function valuesText({ a, b, unit }: Change): readonly [string, string] {
 
 export function syncText({ promises: { flushed, isOwnCount } }: Build): string {
   if (flushed === null) return "not measured";
-  const puts = flushed === 1 ? "every put" : `${Math.floor(flushed * 100)} % of the puts`;
+  const puts = flushed === 1 ? "every put" : `${formatPercent(flushed, 0)} of the puts`;
   return isOwnCount ? `a WAL sync for ${puts}, by its own count` : `a flush for ${puts}`;
 }
 

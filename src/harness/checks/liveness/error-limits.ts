@@ -6,7 +6,7 @@ import { SpanSet } from "../../metrics/span-set.ts";
 import { MIX, shapeLabel, WATCH_STREAM } from "../../model/account.ts";
 import { classifyError, isRefusal } from "../../model/etcd-errors.ts";
 import { stuckOfLabel } from "../../model/failure.ts";
-import { formatCount, plural } from "../../model/format.ts";
+import { formatCount, formatPercent, plural } from "../../model/format.ts";
 import type { Evidence, Outage } from "../../model/outcome.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
 import { type Allowances, ERROR_RATE_MAX, limitOf } from "./allowances.ts";
@@ -15,7 +15,7 @@ import { type Disruptions, excusedMembers } from "./disruptions.ts";
 import { type ErrorRate, gapRates, windowRates } from "./error-rates.ts";
 import { byTime, earliestOfEach, stuckIn } from "./outages.ts";
 import type { Stalls } from "./stalls.ts";
-import { doubt, failure, oneLine, percent, quorumText, SYMPTOMS_MAX, seconds } from "./texts.ts";
+import { doubt, failure, oneLine, quorumText, SYMPTOMS_MAX, seconds } from "./texts.ts";
 
 /** Minimum number of errors that can fail a run, whatever the error rate. */
 export const ERRORS_MIN = 10;
@@ -275,7 +275,7 @@ function hangsAlone(rate: ErrorRate, rates: readonly ErrorRate[], stalls: Stalls
 function saturationText(rate: ErrorRate, cpuSaturation: readonly Span[]): string {
   const share = 1 - new SpanSet(cpuSaturation).freeNs(rate) / (rate.endNs - rate.startNs);
   if (share < 0.5 || isRefusal(rate.reason)) return "";
-  return `; the run itself saturated the CPU for ${percent(share)} of that time, so the load may be too high for this host`;
+  return `; the run itself saturated the CPU for ${formatPercent(share)} of that time, so the load may be too high for this host`;
 }
 
 function rateText(rate: ErrorRate, limit: number, disruptions: Disruptions): string {
@@ -285,10 +285,10 @@ function rateText(rate: ErrorRate, limit: number, disruptions: Disruptions): str
   const where = `${interval.name} (${seconds(startNs)} to ${seconds(endNs)})`;
   if (rate.shape === WATCH_STREAM) {
     const streams = `watch streams (${rate.workload})${member === null ? "" : ` to ${member}`}`;
-    const share = `${percent(errors / requests)} with ${formatCount(requests - errors)} s of open streams`;
-    return `${streams} broke ${plural(errors, "time")} in ${where} ${conditionText(rate, disruptions)} (${share}, limit ${percent(limit)}); ${reasonText(rate)}`;
+    const share = `${formatPercent(errors / requests)} with ${formatCount(requests - errors)} s of open streams`;
+    return `${streams} broke ${plural(errors, "time")} in ${where} ${conditionText(rate, disruptions)} (${share}, limit ${formatPercent(limit)}); ${reasonText(rate)}`;
   }
-  return `${percent(errors / requests)} of ${what} failed in ${where} ${conditionText(rate, disruptions)} (${counts}, limit ${percent(limit)}); ${reasonText(rate)}`;
+  return `${formatPercent(errors / requests)} of ${what} failed in ${where} ${conditionText(rate, disruptions)} (${counts}, limit ${formatPercent(limit)}); ${reasonText(rate)}`;
 }
 
 function conditionText(span: Span, disruptions: Disruptions): string {

@@ -8,7 +8,7 @@ import type { Interval, Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import { type AccountEntry, isOfLoad, shapeLabel, WATCH_STREAM } from "../../model/account.ts";
 import { type RunEvent, wasCutShort } from "../../model/events.ts";
-import { formatCount, plural } from "../../model/format.ts";
+import { formatCount, formatPercent, plural } from "../../model/format.ts";
 import { pastAndFinalMembers } from "../../model/membership.ts";
 import { type Evidence, withDetails } from "../../model/outcome.ts";
 import type { PlannedFault } from "../../model/plan.ts";
@@ -41,7 +41,7 @@ import { checkRecovery } from "./recovery.ts";
 import { slowFailovers } from "./slow-failovers.ts";
 import { checkSpace, lastRefusalNs } from "./space.ts";
 import { Stalls } from "./stalls.ts";
-import { doubt, evidence, oneLine, percent, tolerated } from "./texts.ts";
+import { doubt, evidence, oneLine, tolerated } from "./texts.ts";
 import { evaluateWaits, type Wait } from "./waits.ts";
 
 /** Number of election timeouts for which errors after a fault are not counted. The recovery probe follows. */
@@ -269,7 +269,7 @@ function unchecked(totals: readonly ClassTotal[], shapes: readonly ShapeSum[]): 
       "requests",
     );
     if (checked >= ERRORS_MIN || errors < ERRORS_MIN || errors <= requests / 2) return [];
-    const summary = `The error rate of ${name} was not checked: ${percent(errors / requests)} of its requests failed, but only ${plural(checked, "request")} fell outside faults and their recovery time`;
+    const summary = `The error rate of ${name} was not checked: ${formatPercent(errors / requests)} of its requests failed, but only ${plural(checked, "request")} fell outside faults and their recovery time`;
     return [{ ...evidence("warning", summary), subject: `error rate of ${name}` }];
   });
 }

@@ -91,7 +91,3 @@ export function quorumText(excused: readonly string[]): string {
 export function seconds(ns: number): string {
   return `${(ns / 1e9).toFixed(1)} s`;
 }
-
-export function percent(share: number): string {
-  return `${Number((share * 100).toPrecision(3))} %`;
-}

@@ -2,7 +2,7 @@
 
 import { buildText } from "../../model/build.ts";
 import { splitCostMetric } from "../../model/costs.ts";
-import { formatChange, NO_VALUE, plural } from "../../model/format.ts";
+import { formatChange, formatPercent, NO_VALUE, plural } from "../../model/format.ts";
 import { type PairedChange, type PairedLimit, runSubject, type SuiteRun } from "../../model/suite-run.ts";
 import type { Text, TextBlock } from "../document/result.ts";
 import { timesText } from "./cost.ts";
@@ -22,7 +22,7 @@ export function changeText({ metric, change, bound }: PairedChange): string {
 /** For example "+5 %" or "3 times": a percentage or a factor, as the user wrote it. */
 export function limitText({ share, factor }: PairedLimit): string {
   if (factor !== undefined) return `${factor} times`;
-  return `${share > 0 ? "+" : ""}${Number((share * 100).toPrecision(3))} %`;
+  return `${share < 0 ? "-" : "+"}${formatPercent(Math.abs(share))}`;
 }
 
 /** Formats a confidence interval, such as "+8.1 to +12.4 %". */

@@ -1,7 +1,7 @@
 /** The headline that a comparison, its suite and the dashboard share: what is known about the main change. */
 
 import { splitCostMetric } from "../../model/costs.ts";
-import { capitalize, plural, significant } from "../../model/format.ts";
+import { capitalize, formatPercent, percentDigits, plural, significant } from "../../model/format.ts";
 import { splitMetricName } from "../../model/metric.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import { limitSubject, type PairedChange } from "../../model/suite-run.ts";
@@ -128,7 +128,7 @@ function mayBeNoWorse(lead: PairedChange): boolean {
 function limitInUnitOf(lead: PairedChange): string {
   const { share } = lead.limit;
   if (isFactor(quotedShares(lead))) return `${Number((1 + share).toFixed(3))} times`;
-  return `${Number(Math.abs(100 * share).toPrecision(3))} %`;
+  return formatPercent(Math.abs(share));
 }
 
 function metricFinding(lead: PairedChange, [a, b]: Names): string {
@@ -156,7 +156,8 @@ function differenceText(metric: string, shares: readonly number[], asFactor = is
 
 /** "1.8 to 7.0 %" or "130 times". */
 function amountText(shares: readonly number[], asFactor = isFactor(shares)): string {
-  const numbers = shares.map((share) => (asFactor ? significant(1 + share) : Math.abs(100 * share).toFixed(1)));
+  const digits = (percent: number): string => percentDigits(percent, percent.toFixed(1));
+  const numbers = shares.map((share) => (asFactor ? significant(1 + share) : digits(Math.abs(100 * share))));
   return `${[...new Set(numbers)].join(" to ")} ${asFactor ? "times" : "%"}`;
 }
 

@@ -19,7 +19,7 @@ test("a caveat names the table's metrics that have it, and in how many pairs", (
 });
 
 test("a large change is a factor, and an interval keeps both units if they differ", () => {
-  assert.deepEqual([129.549, 0.102, -0.0001, -0.9999].map(signed), ["131 times", "+10.2 %", "0 %", "-99.9 %"]);
+  assert.deepEqual([129.549, 0.102, -0.0001, -0.9999].map(signed), ["131 times", "+10.2 %", "-0.01 %", "-99.9 %"]);
   assert.equal(intervalText({ low: 0.8, high: 1.5 }), "+80.0 % to 2.50 times");
   assert.equal(intervalText({ low: 99, high: 149 }), "100 to 150 times");
 });

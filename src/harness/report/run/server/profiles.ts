@@ -2,7 +2,7 @@
 
 import { functionOf } from "../../../metrics/difference/functions.ts";
 import { profileFolders, topFunctions } from "../../../metrics/profiles.ts";
-import { formatCount, formatDuration } from "../../../model/format.ts";
+import { formatCount, formatDuration, formatPercent } from "../../../model/format.ts";
 import type { Phase } from "../../../model/plan.ts";
 import type { Frame, MemberProfile } from "../../../model/profile.ts";
 import type { MemberSamples } from "../../../model/server.ts";
@@ -46,7 +46,7 @@ function phaseTable({ phase, profiles: all }: PhaseProfiles): Html {
   const members = profiles.length > 1 ? profiles.map(({ member }) => `${member} self`) : [];
   const rows = topFunctions(stacks, FUNCTIONS_MAX).map(({ frame, share, shares }) => [
     frameText(frame),
-    ...[share.self, share.total, ...shares.map(({ self }) => self)].map((part) => `${(100 * part).toFixed(1)} %`),
+    ...[share.self, share.total, ...shares.map(({ self }) => self)].map((part) => formatPercent(part, 1)),
   ]);
   return html`<h3>${phase}</h3>
 ${all.filter((one) => "reason" in one).map(({ path, reason }) => html`<p class="warning">Cannot read ${path}: ${reason}</p>`)}<p class="soft after">${files}</p>

@@ -2,7 +2,7 @@
 
 import { divergenceTitle } from "../../../model/divergence.ts";
 import { failureText, isLogged } from "../../../model/failure.ts";
-import { capitalize, clip, formatCount, plural } from "../../../model/format.ts";
+import { capitalize, clip, formatCount, formatPercent, plural } from "../../../model/format.ts";
 import { issueUrl, matchText } from "../../../model/known-bug.ts";
 import { headlineOf, type Outcome } from "../../../model/outcome.ts";
 import type { NextStep, ResultDocument, Text } from "../../../report/document/result.ts";
@@ -114,7 +114,7 @@ function tallyText({ plans, passed, partial, states }: TargetHuntResult, seed: n
 
 function sweepText({ firstTier, all, unsurveyed }: FileKills): Text {
   const share = ({ tried, known }: SiteShare): string =>
-    `${formatCount(tried)} of ${formatCount(known)} (${Math.floor((100 * tried) / known)} %)`;
+    `${formatCount(tried)} of ${formatCount(known)} (${formatPercent(tried / known, 0)})`;
   const sentences = [`Known file sites tested with a kill: ${share(all)}.`];
   if (firstTier.known > 0)
     sentences.push(`Sites that create, rename or remove a file, counted once for all callers: ${share(firstTier)}.`);
