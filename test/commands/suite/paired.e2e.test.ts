@@ -25,7 +25,9 @@ test("the shipped nightly suite has its comparison only with a previous build", 
     return stdout;
   };
   assert.match(await listWith("--against", "ts"), /^compare paired /m);
-  assert.doesNotMatch(await listWith(), /^compare paired /m);
+  const alone = await listWith();
+  assert.doesNotMatch(alone, /^compare paired /m);
+  assert.match(alone, /^Left out unless --against .*compare paired/m);
 });
 
 nightlyTest(

@@ -9,6 +9,7 @@ import { headOf, nextStepsOf } from "../../../src/harness/report/document/head.t
 import { resultMarkdown } from "../../../src/harness/report/document/markdown.ts";
 import { headHtml, resultPage } from "../../../src/harness/report/document/page.ts";
 import type { ResultDocument } from "../../../src/harness/report/document/result.ts";
+import { thresholdEvidence } from "../../../src/harness/run/evaluate/gate.ts";
 import { faultlineInProcess } from "../../support/in-process.ts";
 import { doubt, OUTAGE } from "../reproduce/failures.ts";
 
@@ -33,6 +34,17 @@ test("a doubt's advice is the next step, unless there is a failure", () => {
   const advice = [{ text: DOUBTS["host-stall"].advice }];
   assert.deepEqual(nextStepsOf(decideOutcome([], [doubt("host-stall"), doubt("host-stall")])), advice);
   assert.match(nextStepsOf(decideOutcome([], [doubt("host-stall"), OUTAGE]))[0].text, /members' logs/);
+});
+
+test("the lower bounds of an outage and of a latency do not repeat each other's advice", () => {
+  const reasons = ["request.cut.outage", "watch.cut.p99"].map((figure) =>
+    thresholdEvidence({ figure, text: `${figure} < 1s`, verdict: "inconclusive", value: null, isLowerBound: true }),
+  );
+  const texts = nextStepsOf(decideOutcome([], reasons)).map(({ text }) => text);
+  assert.deepEqual(
+    texts.map((text) => /last longer than the threshold's limit/.test(text)),
+    [true, false],
+  );
 });
 
 test("the head is bounded, and what it leaves out is shown once outside it", async () => {

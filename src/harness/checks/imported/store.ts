@@ -1,7 +1,7 @@
 /** Checks a report of etcd's robustness tests against the reference model, and cites the report's lines. */
 
 import type { ReportEntry, StoreRecord } from "../../history/imported.ts";
-import type { CallRecord, LeaseRecord } from "../../model/history.ts";
+import type { CallRecord, LeaseRecord, WatchEventRecord } from "../../model/history.ts";
 import type { CheckResult, Finding, SourceLine } from "../../model/verdict.ts";
 import type { Budget } from "../budget.ts";
 import { simpleCalls, writes } from "../index/calls.ts";
@@ -39,7 +39,7 @@ export function checkReport(
     { checks: ["linearizable", "lists", "watch"], unplanned: true, windows: [], interruptedBy: null, nowMs, budget },
   );
   if (checks.every(({ verdict }) => verdict !== "invalid")) return [...checks];
-  const doubt = whyNoProof(calls, leases, hasAllClients);
+  const doubt = whyNoProof(calls, leases, all("event"), hasAllClients);
   const sources = new Map(
     entries.map(({ record, source }) => ["atNs" in record ? record.atNs : record.startNs, source]),
   );
@@ -55,12 +55,13 @@ export function checkReport(
 function whyNoProof(
   calls: readonly CallRecord[],
   leases: readonly LeaseRecord[],
+  events: readonly WatchEventRecord[],
   hasAllClients: boolean,
 ): string | null {
   const revisions = calls.flatMap(({ request, outcome }) =>
     outcome.kind === "ok" ? { revision: outcome.response.revision, isWrite: writes(request, outcome.response) } : [],
   );
-  if (!revisions.some(({ revision, isWrite }) => revision === (isWrite ? 2 : 1)))
+  if (!revisions.some(({ revision, isWrite }) => revision === (isWrite ? 2 : 1)) && !showsFirstWrite(events, calls))
     return "no response shows that the store was empty at the start";
   const writesMax =
     revisions.filter(({ isWrite }) => isWrite).length +
@@ -68,6 +69,16 @@ function whyNoProof(
     leases.filter(({ action }) => action === "revoke").length;
   if (hasAllClients || revisions.every(({ revision }) => revision <= 1 + writesMax)) return null;
   return "there are more revisions than writes, so a client's operations may be missing: check the report's whole folder";
+}
+
+/** Whether a watcher saw the store's first write, and it is that of a request whose response was lost. */
+function showsFirstWrite(events: readonly WatchEventRecord[], calls: readonly CallRecord[]): boolean {
+  const first = events.find(({ kind, revision }) => kind === "put" && revision === 2);
+  if (first === undefined) return false;
+  return calls
+    .filter(({ outcome }) => outcome.kind === "unknown")
+    .flatMap(({ request }) => simpleCalls(request))
+    .some((step) => step.kind === "put" && step.key === first.key && step.value === first.value);
 }
 
 /** The model takes a lease without any grant to be older than the history, so each gets a grant that failed. */

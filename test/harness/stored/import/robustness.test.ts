@@ -208,6 +208,17 @@ test("a store that was not empty, or a missing client, is not reported as a viol
   assert.match(await refusal(check(join(folder, "r/client-0/operations.json"))), /only one client's operations/);
 });
 
+test("a watcher shows that the store was empty, if the first write's response was lost", async () => {
+  const codeOf = async (Key: string): Promise<number> => {
+    await checkReport([[TWO_PUTS[0][0], TIMED_OUT], TWO_PUTS[1], get("a", 2, [A])]);
+    const Events = [{ Type: "put-operation", Key, Value: { Value: "1" }, Revision: 2, IsCreate: true }];
+    const Responses = [{ Events, Revision: 2, Time: 100 }];
+    write("r/client-2/watch.json", JSON.stringify({ Request: { Key, Revision: 1 }, Responses }));
+    return (await check(join(folder, "r"))).exitCode;
+  };
+  assert.deepEqual([await codeOf("a"), await codeOf("older")], [2, 3]);
+});
+
 test("a report is recognized whatever the order of its keys", async () => {
   const reversed = serialize(TWO_PUTS).map((text) => Object.fromEntries(Object.entries(JSON.parse(text)).reverse()));
   assert.equal((await checkContent(reversed.map((one) => JSON.stringify(one)).join("\n"))).exitCode, 0);
