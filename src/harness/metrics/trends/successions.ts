@@ -11,8 +11,8 @@ import { Renames } from "./renames.ts";
 
 /** A path, a checkout or an image, with its store and suffixes. Bare `ts` and `etcd`, and releases, do not match. */
 const OWN_BUILD = new RegExp(`^(etcd@image(?=:)|(?:etcd|ts)(?==|@git:)).*?(${SUFFIXES_PATTERN})$`, "s");
-/** A target file's name and version, without its folder. */
-const TARGET_FILE = /^(?![a-z][a-z0-9-]*[=@:])(?:.*\/)?([^/]+\.(?:ya?ml|json)(?:@[^/@]+)?)$/is;
+/** A target file's path and version, without the leading steps that only depend on the working directory. */
+const TARGET_FILE = /^(?![a-z][a-z0-9-]*[=@:])(?:\.\.?\/+)*(.+\.(?:ya?ml|json)(?:@[^/@]+)?)$/is;
 
 type Listing = Pick<SuiteRun, "suite" | "startedAt" | "runs" | "shard" | "gate">;
 
@@ -107,7 +107,7 @@ export class Successions {
   }
 }
 
-/** Whether both targets are paths or checkouts of one store or images, with equal suffixes, or files of one name. */
+/** Whether both targets are paths or checkouts of one store or images, with equal suffixes, or one target file. */
 export function canReplace(a: string, b: string): boolean {
   return kindOf(a) !== null && kindOf(a) === kindOf(b);
 }

@@ -26,7 +26,7 @@ function seriesOf(history: readonly SuiteRun[]): string {
 test("a new path or checkout continues the one of its kind that has gone", () => {
   for (const [nights, series] of [
     [["etcd=1", "etcd=2", "etcd=3"], "etcd=1 etcd=2 etcd=3"],
-    [["kv.yaml", "./kv.yaml", "../ci/kv.yaml"], "kv.yaml ./kv.yaml ../ci/kv.yaml"],
+    [["kv.yaml", "./kv.yaml", "../kv.yaml"], "kv.yaml ./kv.yaml ../kv.yaml"],
     [["ts=1", "ts@git:.#a", "ts", "ts@git:.#b"], "ts=1 ts@git:.#a ts@git:.#b"],
     [["etcd=old ts=1 etcd=1", "etcd=old ts=2 etcd=2"], "etcd=1 etcd=2"],
     [["etcd=1 etcd=1+failpoints", "etcd=2 etcd=2+failpoints"], "etcd=1+failpoints etcd=2+failpoints"],
@@ -40,7 +40,7 @@ test("releases, bare names, other stores, additions and ambiguous changes start 
     ["etcd@3.7.5", "etcd=1"],
     ["etcd", "etcd=1"],
     ["ts=1", "ts"],
-    ["kv.yaml", "other.yaml"],
+    ["kv.yaml", "other/kv.yaml"],
     ["kv.yaml@1.0.0", "kv.yaml@2.0.0"],
     ["ts=1", "etcd=1"],
     ["etcd@git:.#a", "etcd@git:.#b+instrumented"],
