@@ -72,9 +72,10 @@ test("a known failure applies to its target under any path to the same file, and
   for (const name of ["etcd", "other"]) writeFileSync(join(folder, "bin", name), "");
   symlinkSync("bin", join(folder, "link"));
   copyFileSync(new URL("../../../workloads/targets/kine.yaml", import.meta.url), join(folder, "bin", "store.yaml"));
+  const text = "{ name: one, budget: 10m, mustFail: null, plans: [failover] }";
   const applies = async (known: string, target: string): Promise<boolean> => {
     writeFileSync(file, LEASE.replace("target: ts", `target: "${known}"`));
-    const suite = await loadSuite("pull-request", { registry: BUILT_IN, target: [target], known: [file] });
+    const suite = await loadSuite("-", { registry: BUILT_IN, target: [target], known: [file] }, text);
     return knownOf(suite.known, { plan: "failover", target }).length > 0;
   };
   const target = `etcd=${folder}/bin/etcd`;
