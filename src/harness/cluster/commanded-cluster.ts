@@ -217,6 +217,7 @@ class CommandedCluster extends ExternalCluster implements LaunchedCluster {
   }
 
   #setRunning(member: string, isRunning: boolean): void {
+    if (!isRunning) this.ended.add(member);
     this.members = this.members.map((each) => (each.name === member ? { ...each, pid: isRunning ? 0 : null } : each));
   }
 

@@ -118,6 +118,7 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
     this.#prng = prng;
     this.#all = all;
     this.#roster = new Set(all.filter(({ isSpare }) => !isSpare).map(({ name }) => name));
+    this.onExit(({ member }) => this.ended.add(member));
   }
 
   /** Peers need each other to become ready. Other processes start one by one, as the first may create a schema. */

@@ -19,6 +19,8 @@ export abstract class ProbedCluster {
   readonly nameOfId: Map<bigint, string> = new Map();
   /** Go etcd panics on a Status request after its removal (etcd-io/etcd#21966), which would hide every other result. */
   protected readonly leaving: Set<string> = new Set();
+  /** The members whose process has ended since their last status. Their peers may still name them as the leader. */
+  protected readonly ended: Set<string> = new Set();
   /** The members that have responded to nothing since a query for their revision failed. */
   readonly #silent = new Set<string>();
   /** The silent members to which a query is under way in the background. */
@@ -45,7 +47,14 @@ export abstract class ProbedCluster {
     for (const status of statuses)
       if (status !== null && status.leaderId !== 0n && status.term > (newest?.term ?? -1)) newest = status;
     const member = newest === null ? undefined : this.nameOfId.get(newest.leaderId);
-    return newest === null || member === undefined ? null : { member, term: newest.term };
+    if (newest === null || member === undefined) return null;
+    // Followers name a leader that has ended or stepped down until their election timeout. A watcher of elections
+    // wants to learn of that leader's term all the same.
+    const { leaderId, term } = newest;
+    const denies = statuses.some((status) => status?.memberId === leaderId && status.leaderId !== leaderId);
+    // A member that gets no Status request cannot show that it is back.
+    const hasEnded = this.ended.has(member) && !this.leaving.has(member) && !this.expectsRemoval(member);
+    return onLeaderless === undefined && (denies || hasEnded) ? null : { member, term };
   }
 
   revisions({ skipsSilent = false }: RevisionOptions = {}): Promise<ByMember<number | null>> {
@@ -96,6 +105,7 @@ export abstract class ProbedCluster {
     if (status === null) return null;
     this.nameOfId.set(status.memberId, name);
     this.#silent.delete(name);
+    this.ended.delete(name);
     return status;
   }
 

@@ -85,3 +85,28 @@ test("the poll for the leader sends no Status request to a member that is being 
   assert.deepEqual(await new Shrinking(endpoints, new Prng(1), {}).leader(), { member: "n2", term: 3 });
   assert.equal(asked, 2n);
 });
+
+test("a leader that has exited is none until it responds as the leader again, except to a watcher", async (t) => {
+  const elected = { member: "n2", term: 3 };
+  let ofLeader: object | null = { memberId: 2n, leaderId: 2n, term: 3 };
+  let asked = 0;
+  t.mock.method(MemberProbe.prototype, "status", async () => {
+    const memberId = BigInt((asked++ % 3) + 1);
+    return memberId === 2n ? ofLeader : { memberId, leaderId: 2n, term: 3 };
+  });
+  const cluster = new ThreeMembers(
+    new Map(["n1", "n2", "n3"].map((name) => [name, "http://127.0.0.1:1"])),
+    new Prng(1),
+    {},
+  );
+  assert.deepEqual(await cluster.leader(), elected);
+  ofLeader = null;
+  assert.deepEqual(await cluster.leader(), elected, "a paused leader is still the leader");
+  cluster["ended"].add("n2");
+  assert.equal(await cluster.leader(), null);
+  assert.deepEqual(await cluster.leader(() => undefined), elected);
+  ofLeader = { memberId: 2n, leaderId: 0n, term: 3 };
+  assert.equal(await cluster.leader(), null, "it has restarted as a follower");
+  ofLeader = { memberId: 2n, leaderId: 2n, term: 4 };
+  assert.deepEqual(await cluster.leader(), { member: "n2", term: 4 });
+});
