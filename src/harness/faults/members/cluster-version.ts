@@ -16,6 +16,9 @@ import { DOWNGRADES_FROM } from "./upgrades.ts";
  * version and one to leave it.
  */
 const TIMEOUT_MS = 60_000;
+const VERSION_TIMEOUT_MS = 2000;
+/** The first minor version of etcd 3 that has the Downgrade call, although it can only validate one. */
+const VALIDATES_FROM = 5;
 
 type Context = Pick<FaultContext, "cluster" | "prng" | "interrupted">;
 
@@ -40,7 +43,8 @@ export async function enableDowngrade(minor: number, context: Context): Promise<
 /**
  * Waits until the cluster has the minor version `minor`, and no downgrade is under way. Rejects on timeout. etcd
  * validates a downgrade by one minor version in exactly that state. Unlike `/version`, that request also reaches a
- * member whose client port serves only gRPC.
+ * member whose client port serves only gRPC. No member that was upgraded to a release without it has such a port,
+ * because 3.3 lacks the flag.
  */
 export async function waitForClusterVersion(minor: number, context: Context): Promise<void> {
   const { cluster } = context;
@@ -49,6 +53,7 @@ export async function waitForClusterVersion(minor: number, context: Context): Pr
   const present = (): readonly string[] => lastingMemberNames(cluster).filter((member) => !isAway(member));
   const adopted: Condition = async (clientAt) => {
     if (present().length === 0) return "no member is running";
+    if (minor < VALIDATES_FROM) return await whyNotReported(versionOf(minor), present(), cluster);
     await Promise.all(present().map((member) => clientAt(member).maintenance.downgrade(validation)));
     return minor < DOWNGRADES_FROM ? null : await whyNotStoredAs(versionOf(minor), present().map(clientAt));
   };
@@ -61,6 +66,20 @@ export async function waitForClusterVersion(minor: number, context: Context): Pr
 
 function versionOf(minor: number): string {
   return `3.${minor}.0`;
+}
+
+async function whyNotReported(
+  version: string,
+  members: readonly string[],
+  cluster: Context["cluster"],
+): Promise<string | null> {
+  for (const member of members) {
+    const response = await cluster.httpGet(member, "/version", VERSION_TIMEOUT_MS);
+    if (response?.status !== 200) return `${member} does not serve /version`;
+    const { etcdcluster } = JSON.parse(response.body.toString()) as { readonly etcdcluster?: string };
+    if (etcdcluster !== version) return `${member} still reports the cluster version ${etcdcluster}`;
+  }
+  return null;
 }
 
 async function whyNotStoredAs(version: string, clients: readonly EtcdClient[]): Promise<string | null> {

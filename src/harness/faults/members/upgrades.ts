@@ -7,6 +7,8 @@ import type { ServerBuild } from "../../targets/target.ts";
 
 /** The first minor version of etcd 3 that supports the Downgrade API. */
 export const DOWNGRADES_FROM = 6;
+/** An earlier minor version ignores the request for a learner, and adds a voter. */
+const LEARNERS_FROM = 4;
 
 /** How an upgrade goes: whether it returns to the build before it, and whether it replaces the members. */
 export interface Route {
@@ -29,6 +31,8 @@ export function whyNoUpgrade(from: ServerBuild, to: ServerBuild, route: Route): 
   const [before, after] = [minorOf(from.version), minorOf(to.version)];
   if (Math.abs(after - before) > 1)
     return `cannot go from ${from.version} to ${to.version}: etcd upgrades and downgrades one minor version at a time`;
+  if (isReplacement(route) && Math.min(before, after) < LEARNERS_FROM)
+    return `cannot go from ${from.version} to ${to.version} by replacement: etcd has learners only from 3.${LEARNERS_FROM} on`;
   const goesDown = after < before || (route.rollback && after > before);
   if (!goesDown) return null;
   const [newer, older] = after > before ? [to.version, from.version] : [from.version, to.version];

@@ -37,6 +37,19 @@ test("a replacement cannot lead to an older minor version", () => {
   assert.equal(whyNot([to("3.5.30", `${REPLACED}, rollback: true`), to("3.6.9", REPLACED), to("3.5.8")]), null);
 });
 
+test("a replacement needs learners, which 3.3 lacks", () => {
+  const from33 = (settings: string) =>
+    whyImpossible({
+      plan: {
+        ...planWith([to("3.4.37", settings)]),
+        target: { kind: "etcd", source: { kind: "version", version: "3.3.27" } },
+      },
+      registry: BUILT_IN,
+    });
+  assert.equal(from33(""), null);
+  assert.match(from33(REPLACED), /etcd has learners only from 3\.4 on/);
+});
+
 test("upgrades follow each other by phase and by time, however they are listed", () => {
   assert.equal(whyNot([to("3.7.5", "", "phase: b"), to("3.6.9")]), null);
   assert.equal(whyNot([to("3.7.5", "", at(5)), to("3.6.9", "", at(1))]), null);
