@@ -336,6 +336,7 @@ export class LoadDriver {
       members: this.roster.endpoints,
       network: this.roster.network,
       resolve: this.roster.resolve,
+      currentMembers: () => this.roster.members,
       login: this.#senders.loginOf(0),
       operator: this.#options.logins?.operator,
       leader,

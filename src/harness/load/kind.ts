@@ -77,6 +77,8 @@ export interface WorkloadContext {
   readonly members: readonly LoadMember[];
   /** @internal The member that one of `members` stands for now, for a client that does not use `network`. */
   readonly resolve?: (member: LoadMember) => LoadMember;
+  /** @internal The members that the cluster has now, including those that a lasting change has added. */
+  readonly currentMembers: () => readonly LoadMember[];
   /** The API that the store offers. Default: etcd. */
   readonly profile?: Profile | undefined;
   /** The current leader's name, or null if none is known. */

@@ -27,6 +27,7 @@ import {
 import type { Action, Role } from "../model/roles.ts";
 import { suggestion } from "./advice.ts";
 import { duration, durationOrZero } from "./duration.ts";
+import { beginsAfter } from "./fault-order.ts";
 import type { FaultRanges } from "./ranges.ts";
 import type { ValidationError } from "./text.ts";
 
@@ -90,6 +91,8 @@ export interface FaultSpec<Settings = unknown> {
   validate?(settings: Settings, plan: Plan): readonly ValidationError[];
   /** @internal Those of `MEMBERSHIP_TRIGGERS` that the fault fires. Default: none. */
   membershipTriggers?(settings: Settings): readonly string[];
+  /** @internal Whether none of the initial members is left when the fault has ended. Default: false. */
+  replacesAllMembers?(settings: Settings): boolean;
   /** Other targets that the fault starts members with, as plans write them. They are found or built before the run. */
   programs?(settings: Settings): readonly string[];
 }
@@ -231,10 +234,19 @@ export function isBeforeUpgrade(faults: readonly PlannedFault[], events: readonl
   return upgrades.length > 0 && !hasBegun;
 }
 
+/** The plan as one of its faults finds it. */
+export interface PlanAtFault extends Plan {
+  /** The name of a fault that has replaced all initial members by then. */
+  readonly replacedBy?: string | undefined;
+}
+
 /** Checks each fault against the phases, the other faults and the cluster size. */
 export function faultErrors(plan: Plan, kinds: readonly FaultSpec[]): readonly ValidationError[] {
   const { faults, phases } = plan;
   const names = faults.map(({ name }) => name);
+  const replacements = faults.filter(({ fault }) =>
+    kinds.find(({ name }) => name === fault.kind)?.replacesAllMembers?.(fault),
+  );
   return faults.flatMap((planned, i) => {
     const { name, fault } = planned;
     const errors: ValidationError[] = [];
@@ -255,7 +267,9 @@ export function faultErrors(plan: Plan, kinds: readonly FaultSpec[]): readonly V
     if (members < fewest)
       errors.push({ path: ["members"], message: `the fault ${name} needs at least ${fewest} members` });
     const hasTriggerMember = planned.after !== undefined && planned.after !== MEMBER_REMOVED;
-    for (const { path, message } of kind?.validate?.(fault, { ...plan, members }) ?? [])
+    const replacedBy = replacements.find((earlier) => beginsAfter(planned, earlier, plan))?.name;
+    const found: PlanAtFault = { ...plan, members, replacedBy };
+    for (const { path, message } of kind?.validate?.(fault, found) ?? [])
       if (message !== NEEDS_TRIGGER || !hasTriggerMember)
         errors.push({ path: ["faults", i, fault.kind, ...path], message });
     return errors;

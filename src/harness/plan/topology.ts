@@ -4,7 +4,7 @@ import { isExternal, isFileTarget, memberNames, type Plan, TRIGGER_MEMBER } from
 import { CHOSEN_ENDS, endsOf, isChosenEnd, membersAt, type SiteChoice, type Topology } from "../model/topology.ts";
 import { suggestion } from "./advice.ts";
 import { linkDuration } from "./duration.ts";
-import { NEEDS_TRIGGER } from "./faults.ts";
+import { NEEDS_TRIGGER, type PlanAtFault } from "./faults.ts";
 import type { ValidationError } from "./text.ts";
 
 const SITES_MAX = 8;
@@ -109,10 +109,16 @@ export function whyNoLink(link: string, plan: Plan): string | null {
   return chosen.includes(TRIGGER_MEMBER) ? NEEDS_TRIGGER : null;
 }
 
+/** Returns why a fault cannot name this member, or null if it can. */
+export function whyNoMember(member: string, { members, replacedBy }: PlanAtFault): string | null {
+  const names: readonly string[] = memberNames(members);
+  if (!names.includes(member)) return `no member is named ${member}; the members are ${names.join(", ")}`;
+  if (replacedBy === undefined) return null;
+  return `the fault ${replacedBy} has replaced ${member} by then; select a new member by its role, such as \`follower\``;
+}
+
 function whyNoEnd(end: string, plan: Plan): string | null {
-  const names = memberNames(plan.members);
-  if (MEMBER.test(end))
-    return names.some((name) => name === end) ? null : `no member is named ${end}; the members are ${names.join(", ")}`;
+  if (MEMBER.test(end)) return whyNoMember(end, plan);
   const reason = whyEmptySite(end, plan);
   const meant = suggestion(end, CHOSEN_ENDS);
   return reason !== null && meant !== "" && plan.topology?.sites.includes(end) !== true

@@ -57,3 +57,24 @@ test("random settings choose members only by role", () => {
   for (const kind of BUILT_IN.faults)
     for (let i = 0; i < 20; i++) assert.doesNotMatch(JSON.stringify(randomSettings(prng, kind)), /"n\d"/);
 });
+
+test("a fault that follows an upgrade by replacement cannot name a member", () => {
+  const replacing = (later: string, when = "at: 10s", by = "replacement"): Plan =>
+    parse(`name: p
+phases:
+  - { name: p, open: { ratePerSecond: 1 }, duration: 60s, mix: { put: 1 } }
+  - { name: q, open: { ratePerSecond: 1 }, duration: 60s, mix: { put: 1 } }
+faults:
+  - { name: up, upgrade: { to: ts, by: ${by} }, phase: p, ${when}, duration: 20s }
+  - { ${later}, duration: 1s }`);
+  const gone = /the fault up has replaced n\d by then; select a new member by its role/;
+  for (const fault of [...NAMING, "cut-link: { between: NAME/leader }"])
+    assert.throws(() => replacing(`${fault.replace("NAME", "n2")}, phase: p, at: 30s`), gone);
+  const kill = "kill: { member: n3 }";
+  for (const when of ["phase: q", "phase: p, after: up", "phase: p, every: 10s"])
+    assert.throws(() => replacing(`${kill}, ${when}`), gone);
+  assert.throws(() => replacing(`${kill}, phase: p, after: up`, "after: leader-change"), gone);
+  for (const when of ["at: 5s", "at: 29s", "after: member-added"]) replacing(`${kill}, phase: p, ${when}`);
+  replacing("kill: { member: follower }, phase: q");
+  replacing(`${kill}, phase: q`, "at: 10s", "restart");
+});

@@ -50,6 +50,7 @@ export const UPGRADE: BuiltInFault<Upgrade> = {
   programs: ({ to }) => [to],
   addsMembers: (upgrade, plan) => (isReplacement(upgrade) ? membersAddedBy(upgrade, plan) : 0),
   membershipTriggers: (upgrade) => (isReplacement(upgrade) ? MEMBERSHIP_TRIGGERS : []),
+  replacesAllMembers: isReplacement,
   validate: (upgrade, plan) => (isReplacement(upgrade) ? sequenceErrors(upgrade, plan) : []),
   refuseRole: (upgrade) =>
     isReplacement(upgrade) ? "`by: replacement` needs etcd's own flags, so it does not work on a target file" : null,

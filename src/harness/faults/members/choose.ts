@@ -20,7 +20,7 @@ import {
 import { isSiteChoice, membersAt, type SiteChoice } from "../../model/topology.ts";
 import { NEEDS_TRIGGER } from "../../plan/faults.ts";
 import type { ValidationError } from "../../plan/text.ts";
-import { siteChoice, whyEmptySite } from "../../plan/topology.ts";
+import { siteChoice, whyEmptySite, whyNoMember } from "../../plan/topology.ts";
 import type { FaultContext } from "../fault.ts";
 import { waitForLeader } from "./leaders.ts";
 
@@ -80,9 +80,8 @@ export function unknownMember(
     return message === null ? [] : [{ path: [...path, "site"], message }];
   }
   if (choice === TRIGGER_MEMBER) return [{ path, message: NEEDS_TRIGGER }];
-  const names = memberNames(plan.members);
-  if (choice === null || !isMemberName(choice) || names.includes(choice)) return [];
-  return [{ path, message: `no member is named ${choice}; the members are ${names.join(", ")}` }];
+  const message = choice !== null && isMemberName(choice) ? whyNoMember(choice, plan) : null;
+  return message === null ? [] : [{ path, message }];
 }
 
 /** The `validate` of a fault with a `member` setting. */

@@ -11,6 +11,8 @@ export class Filler {
   readonly #cluster: Pick<Cluster, "members" | "tls">;
   readonly #valueBytes: number;
   #client: EtcdClient | null = null;
+  /** Those of `#client`. They change when a fault replaces the members. */
+  #endpoints = "";
   #isBusy = false;
 
   constructor(cluster: Pick<Cluster, "members" | "tls">, maxRequestBytes: number) {
@@ -25,6 +27,8 @@ export class Filler {
     if (this.#isBusy) return false;
     this.#isBusy = true;
     const endpoints = this.#cluster.members.map((member) => member.directClientEndpoint);
+    if (endpoints.join() !== this.#endpoints) this.close();
+    this.#endpoints = endpoints.join();
     // Probes would add requests to the measured load.
     this.#client ??= clientOf(endpoints, { tls: this.#cluster.tls, prng: new Prng(0), healthChecks: false });
     void this.#client.kv
@@ -39,5 +43,6 @@ export class Filler {
 
   close(): void {
     this.#client?.close();
+    this.#client = null;
   }
 }

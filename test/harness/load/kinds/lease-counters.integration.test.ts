@@ -21,6 +21,10 @@ test("the increase is -1 if a reading is missing or the counter was reset", () =
   assert.deepEqual(countedBetween(before, after), { n1: 7, n2: -1, n3: -1, n4: -1 });
 });
 
+test("a member that has joined counts from zero, and one that has left is not listed", () => {
+  assert.deepEqual(countedBetween(new Map([["n1", 3]]), new Map([["n4", 2]])), { n4: 2 });
+});
+
 test("the counter is read from a member's metrics; it is null if it is absent or the member is unreachable", async () => {
   const server = createServer((incoming, response) => {
     response.end(

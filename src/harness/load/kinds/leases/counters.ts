@@ -6,7 +6,7 @@ import { readMetrics } from "../../../host/own-metrics.ts";
 const REVOKED = "etcd_debugging_server_lease_expired_total";
 
 /** Counter values by member. Null if the member does not report one. */
-type LeaseCounters = ReadonlyMap<string, number | null>;
+export type LeaseCounters = ReadonlyMap<string, number | null>;
 
 /**
  * Reads how many expired leases each member has revoked. Go etcd counts a revocation on the member that proposed it,
@@ -20,11 +20,14 @@ export async function readLeaseCounters(
   return new Map(await Promise.all(entries));
 }
 
-/** The increase per member, or -1 if either reading is missing or a restart reset the counter. */
+/**
+ * The increase for each member in `after`, or -1 if either reading is missing or a restart reset the counter. A member
+ * that has joined since `before` has counted from zero.
+ */
 export function countedBetween(before: LeaseCounters, after: LeaseCounters): Readonly<Record<string, number>> {
   return Object.fromEntries(
     [...after].map(([member, end]) => {
-      const start = before.get(member) ?? null;
+      const start = before.has(member) ? (before.get(member) ?? null) : 0;
       return [member, start === null || end === null || end < start ? -1 : end - start];
     }),
   );

@@ -4,7 +4,7 @@ import { z } from "zod";
 import { duration, durationOrZero } from "../../../plan/duration.ts";
 import type { Draw } from "../../../plan/ranges.ts";
 import type { WorkloadKind } from "../../kind.ts";
-import { countedBetween, readLeaseCounters } from "./counters.ts";
+import { countedBetween, type LeaseCounters, readLeaseCounters } from "./counters.ts";
 import { type LeasePlan, Leases } from "./workload.ts";
 
 const LEASES_MAX = 100_000;
@@ -118,14 +118,15 @@ export const LEASES: WorkloadKind<LeasePlan> = {
       ? [{ path: ["leases", "via"], message: "a single member has no followers" }]
       : [],
   async open(plan, context) {
-    const { members, nowNs, onEvent } = context;
-    const metrics = new Map(members.map(({ name, metricsUrl = null }) => [name, metricsUrl]));
-    const revokedBefore = await readLeaseCounters(metrics, context.tls);
+    const { currentMembers, nowNs, onEvent, tls } = context;
+    const readCounters = (): Promise<LeaseCounters> =>
+      readLeaseCounters(new Map(currentMembers().map(({ name, metricsUrl = null }) => [name, metricsUrl])), tls);
+    const revokedBefore = await readCounters();
     const leases = await Leases.open({ ...context, plan, leader: await context.leader() });
     return {
       async finish() {
         await leases.end((text) => onEvent({ atNs: nowNs(), kind: "note", text }));
-        const counts = countedBetween(revokedBefore, await readLeaseCounters(metrics, context.tls));
+        const counts = countedBetween(revokedBefore, await readCounters());
         onEvent({ atNs: nowNs(), kind: "leases-revoked", counts });
       },
       async cleanUp() {
