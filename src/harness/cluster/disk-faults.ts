@@ -39,7 +39,7 @@ export interface Syncs extends Pick<Durations, "count" | "sumSeconds"> {
   readonly walBytes?: number | undefined;
 }
 
-/** The syncs that a member reports since its process started. */
+/** The syncs that a member reports, as totals that go on growing across its restarts. */
 export interface SyncFeedback {
   readonly atStart: Syncs;
   /** Resolves with null if the member does not respond, and when `signal` aborts. */
@@ -64,15 +64,15 @@ export interface MemberDisks {
   /** Whether the member has written a file to its disk. Absent where the runtime decides where the data goes. */
   hasData?(member: string): Promise<boolean>;
   /**
-   * Adds `delayMs` to every sync from now on. 0 removes the delay. A server without disk hooks gets an I/O limit
-   * instead, which yields that delay only if it is regulated by `feedback`.
+   * Adds `delayMs` to every sync from now on, also of later processes. 0 removes the delay. A server without disk hooks
+   * gets an I/O limit instead, which yields that delay only if it is regulated by `feedback`.
    */
   slow(member: string, delayMs: number, feedback?: SyncFeedback): Promise<void>;
   /** Whether the member's disk hooks have begun to delay a sync since the last delay was removed. */
   hasDelayedSync?(member: string): Promise<boolean>;
-  /** The number of device writes that `slow` has delayed with an I/O limit. Null if it set none for this process. */
+  /** The number of device writes that `slow` has delayed with an I/O limit. Null if it set none. */
   delayedWrites?(member: string): number | null;
-  /** Null unless `slow` regulates an I/O limit for this process. Throws if the limit could not be adjusted. */
+  /** Null unless `slow` regulates an I/O limit. Throws if the limit could not be adjusted. */
   regulation?(member: string): Regulation | null;
   /** While enabled, a kill loses the member's unsynced WAL writes. */
   dropUnsyncedWrites(member: string, enabled: boolean): Promise<void>;

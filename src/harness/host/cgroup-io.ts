@@ -20,6 +20,8 @@ import { descendantsOf } from "./pid.ts";
 
 const CGROUP_V1 = "/sys/fs/cgroup/blkio";
 const CGROUP_V2 = "/sys/fs/cgroup";
+/** The lowest limit that every kernel accepts. Under cgroup v2, Linux 5.10 to 6.12 refuses 1 as invalid. */
+export const PORTABLE_LIMIT_MIN = 2;
 /** The pids of the owner and the member, then the owner's scope and start, which releases up to 4da1c54c left out. */
 const GROUP_NAME = /^faultline-(\d+)-\d+(?:-([0-9a-f]+)-(.+))?$/;
 
@@ -58,9 +60,9 @@ export function whyNoThrottle(): string | null {
 
 /** A limit on a cgroup's writes. */
 export interface Throttle {
-  /** The number of device writes that the limit has applied to. */
+  /** The number of device writes that the limit has applied to. It keeps its last value once the cgroup is gone. */
   writes(): number;
-  /** Changes the limit, also for the writes that already wait. */
+  /** Changes the limit, also for the writes that already wait. One that is too low for the kernel is raised. */
   setLimit(writesPerSecond: number): void;
   /** Removes the limit. */
   end(): void;
@@ -114,21 +116,36 @@ function limitGroup({ root, file, rule }: Hierarchy, group: string, folder: stri
     const ofDevice = new RegExp(`^${device}(?: Write | .*wios=)(\\d+)`, "m");
     return Number(ofDevice.exec(counters)?.[1] ?? 0);
   };
-  const setLimit = (writes: number | null): void => writeFileSync(join(group, file), rule(device, writes));
+  const setLimit = (writes: number | null): void => {
+    try {
+      writeFileSync(join(group, file), rule(device, writes));
+    } catch (error) {
+      const isTooLow = writes !== null && writes < PORTABLE_LIMIT_MIN;
+      if (!isTooLow || (error as NodeJS.ErrnoException).code !== "EINVAL") throw error;
+      setLimit(PORTABLE_LIMIT_MIN);
+    }
+  };
   setLimit(writesPerSecond);
   const before = countWrites();
+  let counted = 0;
   return {
-    writes: () => countWrites() - before,
-    setLimit,
-    end() {
-      try {
-        setLimit(null);
-      } catch (error) {
-        // A container's cgroup ends with the container.
-        if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
-      }
+    writes() {
+      // The counters of a loop device end with it, at a power cut.
+      unlessGone(() => (counted = Math.max(counted, countWrites() - before)));
+      return counted;
     },
+    setLimit: (writes) => unlessGone(() => setLimit(writes)),
+    end: () => unlessGone(() => setLimit(null)),
   };
+}
+
+/** A container's cgroup ends with the container, and a loop device with its mount. */
+function unlessGone(access: () => void): void {
+  try {
+    access();
+  } catch (error) {
+    if (!["ENOENT", "ENODEV"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
+  }
 }
 
 /** Removes the cgroups whose owners are gone. Returns messages about those that it could not decide on or remove. */

@@ -79,6 +79,8 @@ test("a role is prepared in its image, and takes process and disk faults", { tim
     });
     await engine.client.container.exec(engine.dockerode.getContainer(Id), write);
     assert.ok((cluster.disks.delayedWrites?.("n1") ?? 0) > 0);
+    await cluster.restart("n1");
+    await eventually(() => writeLimitOf(cluster.members[0]?.pid ?? 0) === 800);
   }
   await stop();
   assert.deepEqual(await clustersOf(engine, process.pid), []);

@@ -5,7 +5,8 @@ import { join } from "node:path";
 import { getOrAdd } from "../../../base/get-or-add.ts";
 import type { Prng } from "../../../base/prng.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
-import { type Throttle, throttleContainer, throttleProcess, whyNoThrottle } from "../../host/cgroup-io.ts";
+import { throttleContainer, throttleProcess, whyNoThrottle } from "../../host/cgroup-io.ts";
+import { hasExited } from "../../host/pid.ts";
 import type { ServerBuild } from "../../targets/target.ts";
 import {
   type Corruption,
@@ -20,10 +21,11 @@ import { memberDataDir } from "../paths.ts";
 import { corruptFile } from "./corrupt-file.ts";
 import { DiskHooks, hookFileName, type SharedFiles } from "./disk-hooks.ts";
 import { fillUp } from "./fill.ts";
+import { MemberThrottle } from "./member-throttle.ts";
 import { type MountedDisks, READY_FILE, whyNoMounts } from "./mounts.ts";
 import { CANARY, whyNoPowerCut } from "./power-cut.ts";
 import { Regulator } from "./regulator.ts";
-import { nominalWritesPerSecond } from "./write-limit.ts";
+import { fixedWritesPerSecond, nominalWritesPerSecond } from "./write-limit.ts";
 
 const BALLAST = "ballast";
 const HOOKS_FOLDER = "disks";
@@ -45,10 +47,9 @@ interface ProcessDisksOptions {
   readonly writerOf: (member: string) => DiskWriter;
 }
 
-/** An I/O limit, and the process that it applies to. */
+/** A member's I/O limit. */
 interface Throttled {
-  readonly pid: number;
-  readonly throttle: Throttle;
+  readonly throttle: MemberThrottle;
   /** Null if the limit is fixed. */
   readonly regulator: Regulator | null;
 }
@@ -109,12 +110,19 @@ export class ProcessDisks extends DiskHooks implements MemberDisks {
     else await this.use(member, async (folder) => this.#throttle(member, folder, delayMs, feedback));
   }
 
+  /** Call it at each start of a member: its new process gets the limit of its disk. */
+  started(member: string): void {
+    const throttle = this.#throttled.get(member)?.throttle;
+    if (throttle === undefined) return;
+    this.use(member, async (folder) => this.#limitProcess(member, folder)).catch((error) => throttle.fail(error));
+  }
+
   delayedWrites(member: string): number | null {
-    return this.#limitOnProcess(member)?.throttle.writes() ?? null;
+    return this.#throttled.get(member)?.throttle.writes() ?? null;
   }
 
   regulation(member: string): Regulation | null {
-    return this.#limitOnProcess(member)?.regulator?.status() ?? null;
+    return this.#throttled.get(member)?.regulator?.status() ?? null;
   }
 
   async cutPower(members: readonly string[]): Promise<number | null> {
@@ -135,16 +143,29 @@ export class ProcessDisks extends DiskHooks implements MemberDisks {
   #throttle(member: string, folder: string, delayMs: number, feedback: SyncFeedback | undefined): void {
     this.#unthrottle(member);
     if (delayMs === 0) return;
-    const { pid, isContainer } = this.#options.writerOf(member);
-    if (pid === null) throw new Error(`${member} is down`);
-    const throttle = (isContainer ? throttleContainer : throttleProcess)(pid, folder, nominalWritesPerSecond(delayMs));
+    const limit = feedback === undefined ? fixedWritesPerSecond(delayMs) : nominalWritesPerSecond(delayMs);
+    const throttle = new MemberThrottle(limit, nodeClock);
     let regulator: Regulator | null = null;
     if (feedback !== undefined) {
       const { count, sumSeconds } = feedback.atStart;
-      const usualSyncMs = getOrAdd(this.#usualSyncMs, member, () => (sumSeconds * 1000) / Math.max(count, 1));
+      // A member that is down has no usual sync yet, so its syncs are regulated to the delay alone.
+      const usualSyncMs = count === 0 ? 0 : getOrAdd(this.#usualSyncMs, member, () => (sumSeconds * 1000) / count);
       regulator = new Regulator({ throttle, delayMs, usualSyncMs, feedback, clock: nodeClock });
     }
-    this.#throttled.set(member, { pid, throttle, regulator });
+    this.#throttled.set(member, { throttle, regulator });
+    this.#limitProcess(member, folder);
+  }
+
+  /** Has no effect while the member is down, or its disk is not slow. */
+  #limitProcess(member: string, folder: string): void {
+    const { pid, isContainer } = this.#options.writerOf(member);
+    const throttle = isContainer ? throttleContainer : throttleProcess;
+    if (pid === null) return;
+    try {
+      this.#throttled.get(member)?.throttle.attach((limit) => throttle(pid, folder, limit));
+    } catch (error) {
+      if (!hasExited(pid)) throw error;
+    }
   }
 
   #unthrottle(member: string): void {
@@ -152,12 +173,6 @@ export class ProcessDisks extends DiskHooks implements MemberDisks {
     throttled?.regulator?.stop();
     throttled?.throttle.end();
     this.#throttled.delete(member);
-  }
-
-  /** Undefined also if the member has exited or restarted since it got its limit. */
-  #limitOnProcess(member: string): Throttled | undefined {
-    const throttled = this.#throttled.get(member);
-    return throttled?.pid === this.#options.writerOf(member).pid ? throttled : undefined;
   }
 
   get #mounts(): MountedDisks {

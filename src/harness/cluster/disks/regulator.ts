@@ -53,8 +53,7 @@ export class Regulator {
     const last = this.#last;
     // The syncs that a failed scrape has missed are in the next one.
     const syncs = (await feedback.read(signal)) ?? last.syncs;
-    // A member that counts from zero again has restarted, and its new process has no limit.
-    if (signal.aborted || syncs.count < last.syncs.count) return;
+    if (signal.aborted) return;
     const applied = writesPerSecond(this.#limit);
     this.#last = { atMs: clock.monotonicMs(), syncs, writes: throttle.writes() };
     this.#limit = adjusted(this.#limit, {

@@ -6,6 +6,7 @@
  * For delays of 33, 100 and 500 ms, the leader of etcd 3.7.5 had mean syncs of 39, 105 and 459 ms at 2 puts per second,
  * and of 34, 102 and 430 ms at 25. Each is one fault of 10 s, on two shared AMD EPYC cores with ext4 and cgroup v1.
  */
+import { PORTABLE_LIMIT_MIN } from "../../host/cgroup-io.ts";
 
 /** The minimum number of device writes for one WAL sync: the record, and the flush or the file system's journal. */
 const WRITES_PER_SYNC = 2;
@@ -61,6 +62,11 @@ export interface WriteLimit {
 /** The limit that would cause the delay if the member wrote nothing but its WAL, and never paused. */
 export function nominalWritesPerSecond(delayMs: number): number {
   return Math.max(LIMIT_MIN, Math.round((WRITES_PER_SYNC * 1000) / delayMs));
+}
+
+/** The limit for a member that reports no syncs. The fault's description states it, so no kernel may refuse it. */
+export function fixedWritesPerSecond(delayMs: number): number {
+  return Math.max(PORTABLE_LIMIT_MIN, nominalWritesPerSecond(delayMs));
 }
 
 /** `usualSyncMs` is the duration of a sync without a limit, to which the delay is added. */

@@ -6,8 +6,7 @@ import { sum } from "../../../base/sum.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import { clientsTalkToVoters, isMember, memberOf } from "../../cluster/cluster.ts";
-import type { Syncs } from "../../cluster/disk-faults.ts";
-import { nominalWritesPerSecond } from "../../cluster/disks/write-limit.ts";
+import { fixedWritesPerSecond } from "../../cluster/disks/write-limit.ts";
 import { FLOOR } from "../../model/consequence.ts";
 import { plural } from "../../model/format.ts";
 import { duration } from "../../plan/duration.ts";
@@ -19,6 +18,7 @@ import { chooseMembers, type MembersChoice, membersText, someMembers, validateMe
 import { whyNoData } from "../members/data.ts";
 import { isDown, keepDown } from "../members/down.ts";
 import { meanSyncMetric, type SlowedMember, wasBlockedByLimit, whyNotDelayed } from "../members/slow-syncs.ts";
+import { SyncMeter } from "../members/sync-meter.ts";
 
 const DISK_MODES = ["full", "slow", "lossy"] as const;
 /** Default disk size. Go etcd preallocates two WAL segments of 64 MB each at startup. */
@@ -28,15 +28,6 @@ const SYNC_MS = 100;
 const REFILL_EVERY_MS = 500;
 const REVIVE_TIMEOUT_MS = 10_000;
 const SERVES_TIMEOUT_MS = 1000;
-const SCRAPE_TIMEOUT_MS = 2000;
-
-/** A member just before its disk is slowed down. */
-interface Start {
-  readonly member: string;
-  readonly pid: number | null | undefined;
-  /** Null if it reports none. */
-  readonly syncs: Syncs | null;
-}
 
 interface DiskFault {
   readonly is: (typeof DISK_MODES)[number];
@@ -199,52 +190,45 @@ async function revive(cluster: FaultContext["cluster"], member: string): Promise
  */
 const slow: InjectMode = async (members, diskName, context, syncMs) => {
   const { cluster, undo } = context;
-  const starts = await Promise.all(members.map((member) => startOf(cluster, member)));
+  const meters = await Promise.all(members.map((member) => SyncMeter.start(cluster, member)));
   const { capabilities, role } = cluster.builds.initial;
-  const isFixed = !capabilities.includes("disk-hooks") && starts.some(({ syncs }) => syncs === null);
+  const isFixed = !capabilities.includes("disk-hooks") && meters.some(({ isReporting }) => !isReporting);
   undo(await hold(cluster, members, "slow", (member) => cluster.disks.slow(member, 0)));
-  for (const { member, syncs } of starts) {
-    const read = (signal: AbortSignal): Promise<Syncs | null> => readSyncs(cluster, member, signal);
-    await cluster.disks.slow(member, syncMs, isFixed || syncs === null ? undefined : { atStart: syncs, read });
-  }
+  for (const meter of meters) await cluster.disks.slow(meter.member, syncMs, isFixed ? undefined : meter);
   const startMs = performance.now();
   return {
     description: isFixed
-      ? `${diskName} is limited to ${plural(nominalWritesPerSecond(syncMs), "write")} per second`
+      ? `${diskName} is limited to ${plural(fixedWritesPerSecond(syncMs), "write")} per second`
       : `each fsync on ${diskName} takes about ${syncMs} ms longer`,
     consequence: { demands: "floor", impaired: members },
     async verifyAtEnd() {
       const writes = members.map((member) => cluster.disks.delayedWrites?.(member) ?? 0);
       if (isFixed || role !== undefined) context.metric({ name: "writes delayed", value: sum(writes), unit: "count" });
-      if (!isFixed) return await verifySyncs(starts, context, syncMs, performance.now() - startMs);
+      if (!isFixed) return await verifySyncs(meters, context, syncMs, performance.now() - startMs);
       return writes.includes(0) ? `no write of ${members[writes.indexOf(0)]} was delayed` : null;
     },
   };
 };
 
-async function startOf(cluster: FaultContext["cluster"], member: string): Promise<Start> {
-  const pid = memberOf(cluster, member)?.pid;
-  const syncs = await readSyncs(cluster, member);
-  // A target file's store may link etcd's packages, as kine does, and then exports the series without using it.
-  const isUnused = cluster.builds.initial.role !== undefined && syncs?.count === 0;
-  return { member, pid, syncs: isUnused ? null : syncs };
-}
-
 /** Reports the members' mean sync. Returns why one of them shows no effect, or null. */
 async function verifySyncs(
-  starts: readonly Start[],
+  meters: readonly SyncMeter[],
   { cluster, metric }: FaultContext,
   syncMs: number,
   faultMs: number,
 ): Promise<string | null> {
   const { disks } = cluster;
-  const took = await Promise.all(starts.map((start) => syncsSince(cluster, start)));
+  const totals = await Promise.all(meters.map((meter) => meter.read()));
   const measured: SlowedMember[] = [];
   let reason: string | null = null;
-  for (const [i, { member }] of starts.entries()) {
-    const syncs = took[i] ?? null;
-    if (syncs === null) {
-      // Go etcd's metrics can wait for a commit that the limit holds up.
+  for (const [i, { member, sinceStart: syncs, wasDown }] of meters.entries()) {
+    const slowed = { member, syncs, regulation: disks.regulation?.(member) ?? null };
+    const why = whyNotDelayed(slowed, syncMs);
+    // A member reports a sync only at its end, so a delay that stops every write is missing from the mean. So are the
+    // last syncs of a process that has ended.
+    if (why !== null && (await disks.hasDelayedSync?.(member))) continue;
+    // Go etcd's metrics can wait for a commit that the limit holds up. The syncs up to an exit stand on their own.
+    if (totals[i] === null && !(wasDown && why === null)) {
       const writes = disks.delayedWrites?.(member) ?? 0;
       const silence = isDown(cluster, member) ? `${member} was down` : `${member} did not report its fsync durations`;
       if (writes === 0) return silence;
@@ -252,25 +236,12 @@ async function verifySyncs(
       metric({ name: `writes delayed on ${member}`, value: writes, unit: "count", warning });
       continue;
     }
-    const slowed = { member, syncs, regulation: disks.regulation?.(member) ?? null };
-    const why = whyNotDelayed(slowed, syncMs);
-    // A member reports a sync only at its end, so a delay that stops every write is missing from the mean.
-    if (why !== null && (await disks.hasDelayedSync?.(member))) continue;
     if (!wasBlockedByLimit(slowed, faultMs)) reason ??= why;
     measured.push(slowed);
   }
   const mean = meanSyncMetric(measured, syncMs);
   if (mean !== null) metric(mean);
   return reason;
-}
-
-/** Null if the member has not reported its syncs, at the start or now. */
-async function syncsSince(cluster: FaultContext["cluster"], { member, pid, syncs }: Start): Promise<Syncs | null> {
-  const now = await readSyncs(cluster, member);
-  // A member that has restarted counts from zero again.
-  if (memberOf(cluster, member)?.pid !== pid) return now;
-  if (now === null || syncs === null || now.count < syncs.count) return null;
-  return { count: now.count - syncs.count, sumSeconds: now.sumSeconds - syncs.sumSeconds };
 }
 
 /**
@@ -300,19 +271,6 @@ const lossy: InjectMode = async (members, diskName, { cluster, undo, metric }) =
     },
   };
 };
-
-async function readSyncs(
-  cluster: FaultContext["cluster"],
-  member: string,
-  signal?: AbortSignal,
-): Promise<Syncs | null> {
-  if (!isMember(cluster, member)) return null;
-  // Waiting for a paused member would delay the fault, and count the pause as a slow sync. A limit on its writes can be
-  // verified without its syncs, but a delay by hooks cannot.
-  if (isHeld(cluster, member, "paused") && !cluster.builds.initial.capabilities.includes("disk-hooks")) return null;
-  const { walFsync, counters } = (await cluster.scrape(member, SCRAPE_TIMEOUT_MS, signal)) ?? {};
-  return walFsync === undefined ? null : { ...walFsync, walBytes: counters?.walBytes };
-}
 
 function sinceNs(startMs: number): number {
   return Math.round((performance.now() - startMs) * 1e6);

@@ -93,6 +93,7 @@ export abstract class LocalHost<S extends Slot & { readonly diskWriter: DiskWrit
     this.proxyUrl = proxy === null ? "" : localUrl(network.proxyPort);
     this.control = proxy?.connect(this.proxyUrl) ?? null;
     this.disks = new ProcessDisks({ runDir, target, mounts: () => this.#mounts, writerOf });
+    this.events.startListeners.push((member) => this.disks.started(member));
   }
 
   abstract whyNoDiskFault(fault: DiskFaultType): string | null;

@@ -56,12 +56,6 @@ test("stopping cancels the timer, or else aborts the scrape and ignores its resu
   assert.deepEqual([reads[0]?.signal.aborted, limits, clock.hasTimers], [true, [], false]);
 });
 
-test("the regulation ends when the member has restarted", async () => {
-  const { clock, limits, report } = setUp();
-  await report({ count: 1, sumSeconds: 0.001 });
-  assert.deepEqual([limits, clock.hasTimers], [[], false]);
-});
-
 test("an error of the cgroup ends the regulation, and reaches the caller of `status`", async () => {
   const { regulator, clock, report } = setUp(() => assert.fail("the cgroup is gone"));
   await report(null);

@@ -27,3 +27,18 @@ test("a limit that stops every write has had an effect", options, async (t) => {
   });
   await heal();
 });
+
+test("every process of the member gets the limit, also if it was down at the injection", options, async (t) => {
+  const { cluster } = await launch(t);
+  await cluster.kill("n1");
+  const { effect, heal } = begin({ kind: "disk", is: "slow", member: "all", syncMs: 10 }, cluster);
+  await effect;
+  for (let starts = 0; starts < 2; starts++) {
+    const before = cluster.disks.delayedWrites?.("n1") as number;
+    await cluster.restart("n1");
+    await eventually(() => cluster.servesLinearizable("n1", 1000));
+    assert.ok(writeLimitOf(cluster.members[0]?.pid ?? 0) > 0);
+    assert.ok((cluster.disks.delayedWrites?.("n1") as number) > before);
+  }
+  await heal();
+});

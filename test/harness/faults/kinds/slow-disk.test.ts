@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 import type { LaunchedCluster } from "../../../../src/harness/cluster/cluster.ts";
-import type { Syncs } from "../../../../src/harness/cluster/disk-faults.ts";
+import type { SyncFeedback, Syncs } from "../../../../src/harness/cluster/disk-faults.ts";
 import type { FaultContext } from "../../../../src/harness/faults/fault.ts";
 import { hold } from "../../../../src/harness/faults/holds.ts";
 import { DISK } from "../../../../src/harness/faults/kinds/disk.ts";
@@ -26,6 +26,9 @@ interface Case {
   readonly waitedMs?: number;
   readonly hasDelayedSync?: boolean;
   readonly isPausedAtEnd?: boolean;
+  /** After `during`, the member exits. Its new process reports these syncs, or it stays down. */
+  readonly afterExit?: Syncs | "down";
+  readonly isDownAtStart?: boolean;
 }
 
 /** Injects and verifies a fault of `FAULT_MS` on a member whose syncs usually take 10 ms. */
@@ -34,8 +37,10 @@ async function run(given: Case) {
   const hasHooks = build === ETCD_TS;
   let walFsync = before;
   let isRegulated = false;
+  let sample = async (): Promise<unknown> => undefined;
   const disks = {
-    slow: async (_member: string, _delayMs: number, feedback: unknown) => {
+    slow: async (_member: string, _delayMs: number, feedback?: SyncFeedback) => {
+      if (!hasHooks && feedback !== undefined) sample = () => feedback.read(new AbortController().signal);
       isRegulated = !hasHooks && feedback !== undefined;
     },
     delayedWrites: () => (hasHooks ? null : writes),
@@ -43,7 +48,7 @@ async function run(given: Case) {
     hasDelayedSync: async () => given.hasDelayedSync === true,
   };
   const scrape = async () => walFsync && { walFsync };
-  const members = [{ name: "n1", pid: 1 }];
+  const members = [{ name: "n1", pid: given.isDownAtStart ? null : 1 }];
   const cluster = { members, spares: [], builds: { initial: build }, disks, scrape } as unknown as LaunchedCluster;
   const metrics = new Map<string, FaultMetric>();
   const context = { cluster, undo: () => undefined, metric: (one: FaultMetric) => metrics.set(one.name, one) };
@@ -52,6 +57,11 @@ async function run(given: Case) {
     const fault = await DISK.inject({ is: "slow", member: "all", syncMs }, context as unknown as FaultContext);
     walFsync = before &&
       during && { count: before.count + during.count, sumSeconds: before.sumSeconds + during.sumSeconds };
+    if (given.afterExit !== undefined) {
+      await sample();
+      walFsync = given.afterExit === "down" ? null : given.afterExit;
+      members[0] = { name: "n1", pid: walFsync && 2 };
+    }
     now.mock.mockImplementation(() => FAULT_MS);
     if (given.isPausedAtEnd) await hold(cluster, ["n1"], "paused", async () => undefined);
     const reason = await fault.verifyAtEnd?.();
@@ -129,4 +139,27 @@ test("a member that was idle, silent or hardly delayed leaves the fault unverifi
     assert.equal((await run({ build, during: tenOf(20), waitedMs: 100 })).reason, "the mean fsync took only 20.0 ms");
     assert.equal((await run({ build, during: null, writes: 0 })).reason, "n1 did not report its fsync durations");
   }
+});
+
+test("the mean covers the syncs of every process, also if the member is down at the start or the end", async () => {
+  for (const [given, meanMs] of [
+    [{ during: tenOf(300), afterExit: tenOf(320) }, 310],
+    [{ during: tenOf(300), afterExit: NONE }, 300],
+    [{ during: tenOf(300), afterExit: "down" }, 300],
+    [{ isDownAtStart: true, before: null, afterExit: tenOf(300) }, 300],
+  ] as const) {
+    const { isRegulated, reason, mean } = await run(given);
+    assert.deepEqual([isRegulated, reason, mean?.value], [true, null, meanMs * 1e6]);
+  }
+});
+
+test("a member that is down at the end needs evidence from before its exit", async () => {
+  assert.equal((await run({ build: ETCD_TS, afterExit: "down", hasDelayedSync: true })).reason, null);
+  for (const build of [GO_ETCD, ETCD_TS])
+    assert.equal((await run({ build, afterExit: "down", writes: 0 })).reason, "n1 was down");
+  assert.equal((await run({ during: tenOf(5), afterExit: tenOf(5) })).reason, "the mean fsync took only 5.0 ms");
+});
+
+test("a fixed limit is one that every kernel accepts", async () => {
+  assert.match((await run({ before: null, syncMs: 5000 })).description, /limited to 2 writes per second$/);
 });
