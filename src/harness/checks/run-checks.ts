@@ -292,6 +292,7 @@ export function usableEvents(events: readonly RunEvent[]): readonly RunEvent[] {
 function doubtOf(event: RunEvent, events: readonly RunEvent[], liveness: LivenessOptions | undefined): Doubt[] {
   if (event.kind === "harness-broke") return [{ cause: "harness-failed", text: event.reason }];
   if (event.kind === "log-unchecked") return [uncheckedLogDoubt(event.reason)];
+  if (event.kind === "ended-early" && event.cause === "flag") return [{ cause: "flag-refused", text: event.reason }];
   if (event.kind === "ended-early")
     return [
       { cause: event.cause === "quota" ? "near-quota" : "ended-early", text: `the run ended early: ${event.reason}` },

@@ -70,6 +70,8 @@ export interface MemberExit extends ProcessExit {
   readonly crashed: boolean;
   /** The message of an exit that is planned only because it names what a fault did, such as filling the disk. */
   readonly explanation?: string;
+  /** @internal The line in which the process refused one of its flags. It stays down, as after a crash. */
+  readonly refusal?: string;
   /** Set if the member was killed because it had not exited this long after the stop signal of `terminate`. */
   readonly killedAfterMs?: number;
   /** @internal The member was stopped with SIGQUIT, and its log ends with a goroutine dump. */
@@ -137,9 +139,10 @@ export interface Cluster {
   /** The TLS settings for the members' endpoints, if those are https. */
   readonly tls?: TlsOptions | undefined;
   /**
-   * The leader named by the member with the highest term. Resolves with null if no member knows a leader. Calls
-   * `onLeaderless` for each member that knows none, as soon as it tells its term, which may be after the result. A
-   * caller that passes it watches elections, so the result does not wait for a minority that is slow to respond.
+   * The leader named by the member with the highest term. Resolves with null if no member knows a leader, or if that
+   * leader has exited or stepped down. Calls `onLeaderless` for each member that knows none, as soon as it tells its
+   * term, which may be after the result. A caller that passes it watches elections, so it also gets a former leader,
+   * and the result does not wait for a minority that is slow to respond.
    */
   leader(onLeaderless?: (member: string, term: number) => void): Promise<Leader | null>;
   /** Each member's current revision; null for a member that does not respond. */

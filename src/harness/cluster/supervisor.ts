@@ -11,6 +11,7 @@ import {
   foundNoCluster,
   isCrashSignal,
   noSpaceMessage,
+  refusedFlagAtExit,
 } from "../targets/crash-signature.ts";
 import type { MemberExit } from "./cluster.ts";
 
@@ -262,7 +263,8 @@ export class Supervisor {
     // A sanitizer's reports are logged failures, so the error code that it then exits with counts as 0.
     const isGraceful = isServerCrash && exit.signal === null && exitedOverReports(log, wasAskedToExit);
     const isExplained = explanation !== null || (isGraceful && wasAskedToExit);
-    const planned = acceptPanic?.(reason) === true || isArmedKill || expected || isExplained;
+    const refusal = isServerCrash && !this.#stopped ? refusedFlagAtExit(log, exit) : null;
+    const planned = refusal === null && (acceptPanic?.(reason) === true || isArmedKill || expected || isExplained);
     const crashed = !planned && !isGraceful && (await this.#isFailure(exit, reason));
     this.#crashed = crashed;
     const dump = this.#wasSentQuit && GOROUTINE_HEADER.test(log) ? { hasDump: true } : {};
@@ -274,6 +276,7 @@ export class Supervisor {
       ...overdue,
       ...dump,
       ...(explanation === null ? {} : { explanation }),
+      ...(refusal === null ? {} : { refusal }),
     });
     if (planned || crashed || this.#exitRequested || this.#stopped) return;
     this.#restart = clock.after(RESTART_DELAY_MS, () => {

@@ -16,6 +16,7 @@ export type DoubtCause =
   | "harness-failed"
   | "ended-early"
   | "near-quota"
+  | "flag-refused"
   | "missing-right"
   | "missing-call"
   | "host-stall"
@@ -58,6 +59,9 @@ export const OUTAGE_ADVICE =
 /** The advice for a lower bound of anything but an outage. */
 export const CUT_SHORT_ADVICE =
   "For a watch latency, remove whatever cancels watches, such as compactions. Otherwise, let the load go on for longer after the last fault.";
+
+export const REFUSED_FLAG_ADVICE =
+  "Change the plan's `flags` to ones that every build of the run accepts. If the build should accept the flag, fix the build.";
 
 /** What each cause means and what the user can do about it, as Markdown for results and docs/reference/causes.md. */
 export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; readonly advice: string }>> = {
@@ -132,6 +136,10 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
       "The run ended before the end of its plan, because the recorded history reached a limit or because of `stopEarly`.",
     advice:
       "The summary names the limit. For a long run, add `epochs: {}` and regular compaction to the plan, or lower the load.",
+  },
+  "flag-refused": {
+    meaning: "A member refused one of its flags when a fault started it, as after an upgrade, so the run ended early.",
+    advice: REFUSED_FLAG_ADVICE,
   },
   "near-quota": {
     meaning: "faultline stopped the load, because it could have filled the storage quota of an external cluster.",

@@ -99,6 +99,8 @@ export type RunEvent = { readonly atNs: number } & (
       readonly crashed: boolean;
       /** The crash signature, or the message of a planned exit. Absent if there was none, and in earlier versions. */
       readonly reason?: string;
+      /** The line in which the process refused one of its flags, which is no crash. Absent up to 0.9.0. */
+      readonly refusal?: string;
     }
   /** The first log with this signature: of a sanitizer's report, or of a match of `failOnLog`. Absent up to 0.4.0. */
   | {
@@ -315,7 +317,7 @@ export type RunEvent = { readonly atNs: number } & (
 export const STOP_CAUSES = ["violation", "crash", "liveness", "threshold"] as const;
 export type StopCause = (typeof STOP_CAUSES)[number];
 
-export type EarlyEnd = "limit" | "quota" | StopCause;
+export type EarlyEnd = "limit" | "quota" | "flag" | StopCause;
 
 export type DeniedCheck = Extract<RunEvent, { kind: "check-denied" }>;
 

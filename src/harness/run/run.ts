@@ -21,6 +21,7 @@ import { plural } from "../model/format.ts";
 import { isExternal, type LaunchedTarget, type Plan } from "../model/plan.ts";
 import { hasProxies } from "../model/proxies.ts";
 import { isBeforeUpgrade } from "../plan/faults.ts";
+import { eventText } from "../report/text/event.ts";
 import { addSecretsOfPlan } from "../secrets/known.ts";
 import { RUN_FILES } from "../stored/run-files.ts";
 import { DiskWatch, fullDiskError } from "./disk-watch.ts";
@@ -83,6 +84,9 @@ class Run {
     this.#journal = new Journal(options.progress, (event) => {
       this.#disk?.onEvent(event);
       this.#writer?.storeEvent(event);
+      // The member cannot come back, and the rest of the run would blame the store for its absence.
+      if (event.kind === "member-exited" && event.refusal !== undefined)
+        queueMicrotask(() => this.#journal.endEarly("flag", eventText(event)));
       if (this.#decided.signal.aborted || options.trial?.endsAt(event) !== true) return;
       this.#decided.abort();
       this.#journal.note("the trial ends here, so its checks are incomplete");

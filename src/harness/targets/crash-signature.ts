@@ -2,6 +2,8 @@
 import { statSync } from "node:fs";
 import { logTail, type ProcessExit, readLogEnd } from "../host/managed-process.ts";
 import { classifyError } from "../model/etcd-errors.ts";
+import { EXIT } from "../model/exit.ts";
+import { GOROUTINE_HEADER } from "../model/goroutine-dump.ts";
 import { isLogEntry, withoutMajorVersion } from "./log-lines.ts";
 import { fatalReport, haltingReport, isExitSummary } from "./sanitizer-reports.ts";
 
@@ -22,6 +24,11 @@ const FAILED_START = "the start failed before the WAL was created";
 /** The line with which Go's flag package or etcd-ts refuses a flag or its value. */
 const REFUSED_FLAG =
   /^(?:flag provided but not defined: |invalid .* for (?:flag )?-).*|(?<=^etcd-ts: )(?:unknown flag )?--.*/m;
+/** How Go etcd refuses flags that it has parsed, such as two that conflict: in zap's format, and in that of 3.4. */
+const UNVERIFIED_FLAGS =
+  /^\{"level":"warn",.*"msg":"failed to verify flags","error":("(?:[^"\\]|\\.)*")|etcdmain: error verifying flags, (.*)\. See 'etcd --help'/m;
+/** A refusal precedes the usage text, and follows at most a few lines about the variables. */
+const REFUSAL_LINES_MAX = 30;
 /** A function in a Go stack trace, as the runtime prints it (with arguments) or zap (without). */
 const GO_FRAME = /^(?:[\w.-]+\/)*([\w-]+\.\S+?)(?:\([^()]*\))?$/;
 /** The frames of etcd and its Raft library, other than those that only log or assert for their caller. */
@@ -92,7 +99,18 @@ export function foundNoCluster(reason: string | null): boolean {
 
 /** The line in which a program that exited at its start refused one of its flags; null if there is none. */
 export function refusedFlag(output: string): string | null {
-  return REFUSED_FLAG.exec(output)?.[0] ?? null;
+  const [, quoted, plain] = UNVERIFIED_FLAGS.exec(output) ?? [];
+  return REFUSED_FLAG.exec(output)?.[0] ?? quoted?.slice(1, -1).replaceAll('\\"', '"') ?? plain ?? null;
+}
+
+/**
+ * Like `refusedFlag`, for the log of a process that was started during a run, where a wrong answer would hide a crash.
+ * etcd-ts also names a flag when it cannot join or use its data, but then exits with the code for its environment.
+ */
+export function refusedFlagAtExit(log: string, { code, signal }: ProcessExit): string | null {
+  if (signal !== null || code === 0 || code === EXIT.environment || GOROUTINE_HEADER.test(log)) return null;
+  const refused = refusedFlag(log.split("\n", REFUSAL_LINES_MAX).join("\n"));
+  return refused === null ? null : shortLine(refused);
 }
 
 /**

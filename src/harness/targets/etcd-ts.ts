@@ -58,6 +58,7 @@ type FoundPackage = Required<Executable> & { readonly root: string };
 
 const ANY_PACKAGE = {
   dataFormat: ETCD_TS_FORMAT,
+  parsesFlagsForVersion: true,
   capabilities: [
     "membership",
     "disk-faults",

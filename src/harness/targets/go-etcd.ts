@@ -152,6 +152,7 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
       // The unmodified build keeps the race detector, or it could not reproduce a race.
       ...(instrumented && { stock: { kind: "etcd", source, ...(race && { race }) } }),
       flags: (member) => (race ? raceBuildFlags : goEtcdFlags)(withFlagsOfRelease(member, version)),
+      parsesFlagsForVersion: true,
       capabilities,
       knownIssues: knownIssuesOf(version),
       variations: {

@@ -220,6 +220,8 @@ export interface ServerBuild extends HasTraits {
   flags(member: MemberSettings): readonly string[];
   /** A command that exits at once, and fails if a flag that is appended to it is unknown. Default: none. */
   readonly flagCheck?: readonly string[];
+  /** @internal With `--version`, the server parses its other flags and exits. Default: false. */
+  readonly parsesFlagsForVersion?: boolean;
   /** Whether a new cluster is up, given each member's status (null: no response). Default: all name the same leader. */
   isReady(statuses: readonly (MemberStatus | null)[]): boolean;
   /**

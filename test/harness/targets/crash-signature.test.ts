@@ -10,6 +10,7 @@ import {
   foundNoCluster,
   noSpaceMessage,
   refusedFlag,
+  refusedFlagAtExit,
 } from "../../../src/harness/targets/crash-signature.ts";
 import { temporaryDirectory } from "../cluster/support.ts";
 
@@ -27,6 +28,26 @@ test("a refused flag is found in the output of Go etcd and etcd-ts", () => {
   const own = ["unknown flag --nmae: did you mean --name?", '--enable-v2: "x" must be true or false'];
   for (const line of own) assert.equal(refusedFlag(`etcd-ts: ${line}\n`), line);
   assert.equal(refusedFlag("etcd-ts: the WAL is corrupt\nUsage:\n  --name 'default'"), null);
+});
+
+test("flags that Go etcd parses and then rejects are refused too", () => {
+  const error = 'cannot set "--a" and --b';
+  assert.equal(refusedFlag(JSON.stringify({ level: "warn", ts: "1", msg: "failed to verify flags", error })), error);
+  assert.equal(
+    refusedFlag(`2026-12-24 02:55:27.9 E | etcdmain: error verifying flags, ${error}. See 'etcd --help'.`),
+    error,
+  );
+});
+
+test("during a run, only an exit at the start and over a flag is a refusal", () => {
+  const line = "flag provided but not defined: -old";
+  const exit = (code: number) => ({ code, signal: null });
+  assert.equal(refusedFlagAtExit(`${line}\nUsage:\n`, exit(2)), line);
+  assert.equal(refusedFlagAtExit("etcd-ts: unknown flag --old\n", exit(64)), "unknown flag --old");
+  assert.equal(refusedFlagAtExit("etcd-ts: --initial-cluster-state existing, but it cannot join\n", exit(69)), null);
+  assert.equal(refusedFlagAtExit(line, { code: null, signal: "SIGSEGV" }), null);
+  assert.equal(refusedFlagAtExit([line, "panic: it broke", ...TRACE].join("\n"), exit(2)), null);
+  assert.equal(refusedFlagAtExit(`${"serving\n".repeat(100)}${line}`, exit(2)), null);
 });
 
 test("the fatal message is found in each log format", () => {

@@ -159,6 +159,7 @@ export function restoreCostText({ lostWrites, lostRevisions, downtimeNs }: Resto
 }
 
 function exitText(event: Extract<RunEvent, { kind: "member-exited" }>): string {
+  if (event.refusal !== undefined) return `${event.member} did not start: ${event.refusal}`;
   const ended = event.signal === null ? `exited with code ${event.code}` : `was terminated by ${event.signal}`;
   const reason = event.reason === undefined ? "" : ` (${event.reason})`;
   return `${event.member} ${ended}${event.crashed ? `: crashed${reason}` : event.planned ? reason : " (not planned)"}`;

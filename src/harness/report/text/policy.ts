@@ -11,7 +11,7 @@ import { redact } from "../../secrets/known.ts";
 const CAUSES_MAX = 2;
 const NAMES_MAX = 3;
 /** A run that ends for one of these causes skips its remaining load and its final reads. */
-const EARLY_ENDS: readonly DoubtCause[] = ["near-quota", "ended-early", "preload-failed"];
+const EARLY_ENDS: readonly DoubtCause[] = ["near-quota", "flag-refused", "ended-early", "preload-failed"];
 const EFFECTS_OF_EARLY_END: readonly DoubtCause[] = ["missing-data", "nothing-to-check", "too-few-samples"];
 /** The characters for what a waiver names. A hunt has many waivers, which must leave the screen to its findings. */
 const NAMES_ROOM = { alone: 160, amongOthers: 75 } as const;

@@ -13,6 +13,7 @@ import { sweepEngine } from "../../runtimes/docker/cleanup.ts";
 import { connectEngine, type Engine } from "../../runtimes/docker/engine/engine.ts";
 import { hostNetworkNeed } from "../../runtimes/docker/engine/host-network.ts";
 import { findMemberImage, findProxyImage, readImage, requireImage } from "../../runtimes/docker/images/images.ts";
+import { errorsOfEntryPoint } from "../../runtimes/docker/images/run-command.ts";
 import { ContainerHost, launchOnHostNetwork } from "../../runtimes/docker/local-host.ts";
 import { launchInContainers } from "../../runtimes/docker/star-host.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
@@ -22,6 +23,7 @@ import { describeFound, findServers, withHash } from "../../targets/resolve.ts";
 import { type ImageReader, type Program, type ResolveContext, TargetError } from "../../targets/target.ts";
 import { needsDiskHooks } from "./disk-hooks.ts";
 import type { Runtime, RuntimeOptions } from "./model.ts";
+import { requireFlagsAccepted } from "./other-flags.ts";
 
 /** Prepares a launch in containers, on the engine that the Docker CLI would use. */
 export async function findContainers(options: RuntimeOptions): Promise<Runtime> {
@@ -34,6 +36,9 @@ export async function findContainers(options: RuntimeOptions): Promise<Runtime> 
   const diskHooks = needsDiskHooks(options);
   const imageOptions = { dockerode, environment, log, signal, restoresBackup, diskHooks };
   const { target, others } = await findServers(options, (one) => findMemberImage(one, kinds, imageOptions));
+  await requireFlagsAccepted(others, options, ({ reference = "", command }, args) =>
+    errorsOfEntryPoint(reference, [...command, ...args], imageOptions),
+  );
   const launchOptions = {
     ...options,
     engine,

@@ -16,7 +16,7 @@ import { describeTarget } from "../../targets/resolve.ts";
 import type { MemberFlags } from "../../targets/target.ts";
 import { RunError } from "../error.ts";
 
-const FLAG_CHECK_TIMEOUT_MS = 20_000;
+export const FLAG_CHECK_TIMEOUT_MS = 20_000;
 
 /** The targets that the plan's faults switch members to, keyed as the plan writes them. */
 export function otherTargets({ faults }: Plan, registry: Registry): ReadonlyMap<string, LaunchedTarget> {

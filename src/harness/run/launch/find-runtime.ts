@@ -4,16 +4,20 @@ import { join } from "node:path";
 import { whyNoDiskFault } from "../../cluster/disks/process-disks.ts";
 import { proxyProgram } from "../../faults/network/proxy-program.ts";
 import { inspectEnvironment, storageEnvironment, withOwnNode } from "../../host/environment.ts";
+import { type CommandFailure, runCommand } from "../../host/exec.ts";
 import { sweep } from "../../host/sweep.ts";
 import { isFileTarget } from "../../model/plan.ts";
 import { launchCluster } from "../../runtimes/process/launch.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
+import { memberEnvironment } from "../../targets/command-line.ts";
 import { type FoundRole, findRoles } from "../../targets/file/programs.ts";
 import { describeFound, findProgram, findServers } from "../../targets/resolve.ts";
 import type { Program } from "../../targets/target.ts";
 import { RunError } from "../error.ts";
 import { needsDiskHooks } from "./disk-hooks.ts";
+import { FLAG_CHECK_TIMEOUT_MS } from "./extra-targets.ts";
 import type { Runtime, RuntimeOptions } from "./model.ts";
+import { requireFlagsAccepted } from "./other-flags.ts";
 
 /**
  * Cleans up after killed runs, in `reportsDir` and in the Docker engine, and finds or builds what the cluster needs.
@@ -47,6 +51,16 @@ async function findProcesses(options: RuntimeOptions): Promise<Runtime> {
     rolesOfFiles.set(program, described.roles);
     return program;
   });
+  await requireFlagsAccepted(others, options, ({ command }, args) =>
+    runCommand([...command, ...args], {
+      environment: memberEnvironment(environment),
+      signal,
+      timeoutMs: FLAG_CHECK_TIMEOUT_MS,
+    }).then(
+      () => "",
+      ({ stderr = "" }: CommandFailure) => stderr,
+    ),
+  );
   const roles = rolesOfFiles.get(target);
   const otherRoles = new Map([...others].map(([name, other]) => [name, rolesOfFiles.get(other) ?? []]));
   // Disks that this host cannot provide are left out: a fault that needs one is refused, and a nemesis picks another.

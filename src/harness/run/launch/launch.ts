@@ -133,7 +133,7 @@ function recordMembers(cluster: LaunchedCluster, folder: string, journal: Journa
     journal.record(downSinceNs === undefined ? started : { ...started, downSinceNs });
   });
   const reasons = new CrashReasons((log) => cluster.builds.initial.crashSignature(log));
-  cluster.onExit(({ member, code, signal, planned, crashed, cause, explanation, killedAfterMs, hasDump }) => {
+  cluster.onExit(({ member, code, signal, planned, crashed, cause, explanation, refusal, killedAfterMs, hasDump }) => {
     const atNs = journal.nowNs();
     exitsNs.set(member, atNs);
     const log = memberLogFile(folder, member);
@@ -142,7 +142,9 @@ function recordMembers(cluster: LaunchedCluster, folder: string, journal: Journa
       journal.record({ atNs, kind: "stop-timed-out", member, afterNs: killedAfterMs * 1e6 });
     if (hasDump) journal.record({ atNs, kind: "goroutines-dumped", member });
     if (planned && explanation === undefined) return;
-    if (allProcessNames(cluster).includes(member)) {
+    if (refusal !== undefined)
+      journal.record({ atNs, kind: "member-exited", member, code, signal, planned, crashed: false, refusal });
+    else if (allProcessNames(cluster).includes(member)) {
       const exit = { atNs, kind: "member-exited", member, code, signal, planned, crashed } as const;
       journal.record(reason === null ? exit : { ...exit, reason });
       if (!planned) journal.note(`the end of ${member}'s log:\n${logTail(log, LAST_LINES)}`);

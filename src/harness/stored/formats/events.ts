@@ -44,7 +44,13 @@ export const EVENT: Format<StoredEvent> = format(
   z.discriminatedUnion("kind", [
     event.extend({ kind: z.enum(["phase-started", "phase-ended", "slice-started", "slice-ended"]), phase: text }),
     ofMember.extend({ kind: z.literal("member-started"), pid: number, downSinceNs: number.optional() }),
-    ofMember.extend({ kind: z.literal("member-exited"), ...exit, crashed: z.boolean(), reason: text.optional() }),
+    ofMember.extend({
+      kind: z.literal("member-exited"),
+      ...exit,
+      crashed: z.boolean(),
+      reason: text.optional(),
+      refusal: text.optional(),
+    }),
     ofMember.extend({
       kind: z.literal("member-refused"),
       fault: text.optional(),
@@ -213,7 +219,11 @@ export const EVENT: Format<StoredEvent> = format(
       ),
       excused: z.array(z.object({ member: text, excuse: z.enum(["alarm", "login"]) })).optional(),
     }),
-    event.extend({ kind: z.literal("ended-early"), cause: z.enum(["limit", "quota", ...STOP_CAUSES]), reason: text }),
+    event.extend({
+      kind: z.literal("ended-early"),
+      cause: z.enum(["limit", "quota", "flag", ...STOP_CAUSES]),
+      reason: text,
+    }),
     event.extend({ kind: z.literal("harness-broke"), reason: text }),
     event.extend({ kind: z.literal("note"), text: anyValue as z.ZodType<string> }),
   ]),

@@ -45,19 +45,26 @@ function workspace(t: TestContext): Workspace {
 }
 
 /** The steps all span the phase, so each must wait for the one before it. */
-function run(place: Workspace, upgrades: readonly object[], others: readonly object[] = []) {
+function run(place: Workspace, upgrades: readonly object[], others: readonly object[] = [], ...more: string[]) {
   const faults = [...upgrades.map((upgrade, i) => ({ name: `step-${i + 1}`, upgrade })), ...others];
-  return place.run("--seed", "1", "--trust", "--set", `faults=${JSON.stringify(faults)}`).ended;
+  return place.run("--seed", "1", "--trust", "--set", `faults=${JSON.stringify(faults)}`, ...more).ended;
 }
 
 test("steps take turns, a replacement leaves only new members, and a rollback returns to the step before", async (t) => {
   const place = workspace(t);
   const [second, third] = [build(place, "second"), build(place, "third")];
-  const { code, stdout, stderr } = await run(place, [
-    { to: second.target, by: "replacement" },
-    { to: third.target, rollback: true },
-  ]);
+  const { code, stdout, stderr } = await run(
+    place,
+    [
+      { to: second.target, by: "replacement" },
+      { to: third.target, rollback: true },
+    ],
+    [],
+    "--set",
+    "leases={ count: 1, ttl: 60s, keepAliveEvery: 1s, abandon: false }",
+  );
   assert.equal(code, 0, stderr + stdout);
+  assert.deepEqual(readEvents(place.runs()[0]).find(({ kind }) => kind === "leases-revoked").counts, { n3: 0, n4: 0 });
   const changes = readEvents(place.runs()[0]).filter(({ kind }) => /^member-(added|promoted|removed)$/.test(kind));
   assert.deepEqual(
     changes.map(({ kind, member }) => `${member} ${kind.slice("member-".length)}`),
@@ -92,6 +99,24 @@ test("a new member that cannot join fails the run with its reason, and no later 
     ),
     ["n3 crashed while it was joining", "it did not begin, because step-1 has failed"],
   );
+});
+
+test("a flag that the new build refuses is named before the launch, or else when a member does not start", async (t) => {
+  const place = workspace(t);
+  const refusal = 'console.error("etcd-ts: unknown flag --strict-reconfig-check"); process.exit(64);';
+  const late = await run(place, [{ to: build(place, "late", refusal).target }]);
+  assert.equal(late.code, 3, late.stderr + late.stdout);
+  assert.match(late.stdout, /VERDICT INCONCLUSIVE +n\d did not start: unknown flag --strict-reconfig-check/);
+  assert.match(readFileSync(join(place.runs()[0], "verdict.json"), "utf8"), /"flag-refused"/);
+  assert.doesNotMatch(late.stdout, /crashed|shrink/);
+
+  const { target } = build(place, "early");
+  const main = `if (process.argv.includes("--strict-reconfig-check=false")) { ${refusal} } await import("${SERVER}");`;
+  writeFileSync(join(place.folder, "early/dist/src/etcd/main.js"), main);
+  const early = await run(place, [{ to: target }]);
+  assert.equal(early.code, 69, early.stderr + early.stdout);
+  assert.match(early.stderr, /^the members would not start with .*: unknown flag --strict-reconfig-check$/m);
+  assert.equal(place.runs().length, 1);
 });
 
 nightlyTest("a new member that never finds the cluster fails the run, also while the next step waits", async (t) => {

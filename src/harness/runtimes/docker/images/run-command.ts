@@ -21,7 +21,11 @@ export async function outputInImage(
 ): Promise<string | null> {
   const subject = `${command.join(" ")} in ${name}`;
   const abortSignal = withTimeout(options.signal, REQUEST_TIMEOUT_MS);
-  const end = await runContainer(id, command, { ...options, signal: abortSignal }).catch((error: unknown) => {
+  const end = await runContainer(
+    id,
+    { Entrypoint: command.slice(0, 1), Cmd: command.slice(1) },
+    { ...options, signal: abortSignal },
+  ).catch((error: unknown) => {
     options.signal.throwIfAborted();
     if (abortSignal.aborted) throw new ImageError(`${subject} does not end within ${REQUEST_TIMEOUT_MS / 1000} s`);
     if (NO_SUCH_PROGRAM.test(engineErrorText(error))) return null;
@@ -33,15 +37,25 @@ export async function outputInImage(
   throw new ImageError(`${subject} exits with code ${end.exitCode}${firstLine ? `: ${firstLine}` : ""}`);
 }
 
+/** The output of the image's own program with these arguments, if it exits with an error code. Otherwise empty. */
+export async function errorsOfEntryPoint(
+  image: string,
+  args: readonly string[],
+  options: ImageOptions,
+): Promise<string> {
+  const signal = withTimeout(options.signal, REQUEST_TIMEOUT_MS);
+  const end = await runContainer(image, { Cmd: [...args] }, { ...options, signal }).catch(() => null);
+  return end === null || end.exitCode === 0 ? "" : end.output;
+}
+
 async function runContainer(
   image: string,
-  [program = "", ...args]: readonly string[],
+  command: { readonly Entrypoint?: string[]; readonly Cmd: string[] },
   { dockerode, signal: abortSignal }: ImageOptions,
 ): Promise<{ readonly exitCode: number; readonly output: string }> {
   const container = await dockerode.createContainer({
     Image: image,
-    Entrypoint: [program],
-    Cmd: args,
+    ...command,
     // If faultline is killed meanwhile, the next run removes the container by these labels.
     Labels: labelsOf(newOwner("image"), "command"),
     StopTimeout: 0,
