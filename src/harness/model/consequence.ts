@@ -20,6 +20,8 @@ export interface LinkFault {
   readonly receivers: Readonly<Record<string, readonly string[]>>;
   /** For a delay: the most that it adds in one direction. */
   readonly delayMs?: number | undefined;
+  /** For a delay: the least that it adds in one direction. Absent up to 0.9.0. */
+  readonly minDelayMs?: number | undefined;
 }
 
 /**

@@ -19,6 +19,11 @@ export interface Timing {
  */
 type LinkState = "sound" | "slow" | "unreliable" | "cut";
 
+/** Whether a round trip is too short to explain an error. */
+export function isHarmless(roundTripMs: number, timing: Pick<Timing, "deadlineMs" | "electionTimeoutMs">): boolean {
+  return WAIVER_LIMITS.harmlessRoundTrips * roundTripMs <= Math.min(timing.deadlineMs, timing.electionTimeoutMs);
+}
+
 export class Network {
   readonly #faults: readonly LinkFault[];
   readonly #timing: Timing | null;
@@ -36,9 +41,9 @@ export class Network {
     if (faults.some(({ effect }) => effect === "cut")) return "cut";
     if (faults.some(({ effect }) => effect === "unreliable") || this.#timing === null) return "unreliable";
 
-    const { deadlineMs, electionTimeoutMs, topologyRttMs } = this.#timing;
+    const { electionTimeoutMs, topologyRttMs } = this.#timing;
     const roundTripMs = faults.reduce((total, { delayMs = 0 }) => total + delayMs, topologyRttMs);
-    if (WAIVER_LIMITS.harmlessRoundTrips * roundTripMs <= Math.min(deadlineMs, electionTimeoutMs)) return "sound";
+    if (isHarmless(roundTripMs, this.#timing)) return "sound";
     return roundTripMs < electionTimeoutMs ? "slow" : "unreliable";
   }
 

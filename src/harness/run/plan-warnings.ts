@@ -16,6 +16,7 @@ import { describeTarget } from "../targets/resolve.ts";
 import { forbiddenRequestWarnings } from "./forbidden-requests.ts";
 import { lengthWarnings } from "./history-size.ts";
 import { thresholdWarnings } from "./threshold-warnings.ts";
+import { topologySuggestions } from "./topology-suggestion.ts";
 
 /** One line for each problem. They are no errors, because such a run can still find a failure. */
 export function planWarnings(plan: Plan, registry: Registry): readonly string[] {
@@ -25,6 +26,7 @@ export function planWarnings(plan: Plan, registry: Registry): readonly string[] 
     ...checkWarnings(plan, registry),
     ...triggerWarnings(plan),
     ...flapWarnings(plan, registry),
+    ...topologySuggestions(plan, registry),
     ...startWarnings(plan),
     ...misreadEscapes(logPatternsOf(plan)).map((reason) => `the run cannot pass, because ${reason}`),
     ...tokenWarnings(plan),

@@ -110,10 +110,13 @@ test("a fault that ends before its first flap is told how to repeat", async () =
     assert.equal(flaps, propertyOf(jsonSchemaOf(settings), "every")?.description === every.description, name);
 });
 
-slowTest("no shipped plan has a warning", async () => {
+slowTest("no shipped plan has a warning, apart from one suggested topology", async () => {
   for (const { name } of shippedPlans()) {
     const { plan, registry } = await loadPlanFile(name, { trust: true, acceptsCosts: true });
-    assert.deepEqual(planWarnings(plan, registry), [], name);
+    // This plan keeps the delay with which its bug was reproduced, and with it the hash under which runs are stored.
+    const expected = name === "bugs/etcd-14027" ? ["topology: { sites: [a, b, c], rtt: 40ms }"] : [];
+    const warnings = planWarnings(plan, registry).map((text) => /`(topology: .*)`/.exec(text)?.[1] ?? text);
+    assert.deepEqual(warnings, expected, name);
   }
 });
 

@@ -58,7 +58,7 @@ const TRANSFER_MAX_BYTES = 1_000_000;
 const TRANSFER_SHARE = 0.5;
 const LINK_POLL_MS = 50;
 
-interface Latency extends LinkSelection, Delay {
+export interface Latency extends LinkSelection, Delay {
   /** The bandwidth per connection and direction. Null: unlimited. */
   readonly kilobytesPerSecond: number | null;
   readonly everyMs?: number;
@@ -290,7 +290,7 @@ function linkFaultOf(
 ): LinkFault {
   const receivers = receiversOn(links);
   if (kilobytesPerSecond !== null || everyMs !== undefined) return { effect: "unreliable", receivers };
-  return { effect: "delay", receivers, delayMs: delayMs + jitterMs };
+  return { effect: "delay", receivers, delayMs: delayMs + jitterMs, minDelayMs: Math.max(0, delayMs - jitterMs) };
 }
 
 /**

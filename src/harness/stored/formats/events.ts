@@ -22,7 +22,12 @@ const anyValue: z.ZodType = z.unknown().optional();
 const progressing = z.literal(true).optional();
 const errors = z.array(z.enum(EXPLAINABLE_ERRORS));
 const exits = z.array(z.enum(EXPLAINABLE_EXITS));
-const links = z.object({ effect: z.enum(LINK_EFFECTS), receivers: z.record(text, texts), delayMs: number.optional() });
+const links = z.object({
+  effect: z.enum(LINK_EFFECTS),
+  receivers: z.record(text, texts),
+  delayMs: number.optional(),
+  minDelayMs: number.optional(),
+});
 const consequence = z
   .object({
     demands: z.enum(["floor", "nothing"]),
