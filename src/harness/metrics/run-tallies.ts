@@ -19,6 +19,7 @@ import { LeaseTallies } from "./lease-tallies.ts";
 import { obstaclesOf } from "./obstacles.ts";
 import { Periods } from "./periods.ts";
 import type { RecentPuts } from "./puts.ts";
+import { QuorumlessReadTally } from "./quorumless-reads.ts";
 import { Recovery } from "./recovery.ts";
 import { SeriesTallies } from "./series.ts";
 import { SpanSet } from "./span-set.ts";
@@ -40,6 +41,11 @@ export interface SamplesSettings {
   readonly members?: readonly string[];
   /** The longest round trip that the plan puts between two sites. Default: 0. */
   readonly siteRttMs?: number;
+  /**
+   * The least round trip that the plan's topology puts between two members, or a member and `CLIENTS`. Absent if the
+   * members that serve clients form no quorum among themselves.
+   */
+  readonly minRttMsBetween?: (one: string, other: string) => number;
   /** The number of the plan's own watchers, whose ids precede those of workloads. Default: 0. */
   readonly watcherCount?: number;
   /** The members whose first watcher is owed every event, in the order of the watchers' numbers. Default: none. */
@@ -78,6 +84,7 @@ export class RunTallies {
   readonly recovery: Recovery = new Recovery();
   readonly failedFailovers: FailedFailovers = new FailedFailovers();
   readonly leases: LeaseTallies = new LeaseTallies();
+  readonly quorumlessReads: QuorumlessReadTally = new QuorumlessReadTally();
   /** Absent in runs of earlier versions, which have no account. */
   account: readonly ShapeTotal[] | undefined;
   /** The start of the latest operation. */
@@ -101,6 +108,8 @@ export class RunTallies {
     const obstacles = obstaclesOf(this.settings.members ?? [], run.events);
     this.recovery.cover(run.events, obstacles);
     this.failedFailovers.cover(run.events, obstacles);
+    const { members, minRttMsBetween } = this.settings;
+    if (members && minRttMsBetween) this.quorumlessReads.cover(members, minRttMsBetween, run.events);
   }
 
   /** Empty if the run does not measure the interval. */
@@ -127,6 +136,7 @@ export class RunTallies {
       this.named.addCompleted(request);
       this.healthy.addCompleted(request);
       if (OPERATIONS[request.name].request !== "get") continue;
+      if (!OPERATIONS[request.name].serializable) this.quorumlessReads.add(request);
       this.#addRead(operations, row, tally);
       if (healthyTally !== null) this.#addRead(operations, row, healthyTally);
     }

@@ -166,6 +166,7 @@ class Summarizer {
       indicativeOnly: isIndicativeOnly({ startLag, ...overview }),
       unsent,
       ...relistsOf(this.#facts.events),
+      ...this.#tallies.quorumlessReads.summary(),
       ...(this.#elections &&
         disrupted && {
           electionsWithoutFault: countWithoutFault(this.#elections, this.#facts.events, disrupted),

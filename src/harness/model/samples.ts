@@ -449,6 +449,15 @@ export interface Environment extends MachineEnvironment {
   readonly latencyRevision?: number;
 }
 
+/** The linearizable reads that were answered too soon for their member to have asked a quorum. */
+export interface QuorumlessReads {
+  readonly count: number;
+  /** The measured linearizable reads that succeeded while every link between members was delayed. */
+  readonly reads: number;
+  /** The fastest of them, and the least time in which it could have asked another member. */
+  readonly fastest: { readonly member: string; readonly latencyNs: number; readonly roundTripNs: number };
+}
+
 export interface Samples extends Episodes {
   readonly run: string;
   readonly command: string;
@@ -512,6 +521,8 @@ export interface Samples extends Episodes {
   readonly restore?: RestoreCost;
   /** The lists that API servers began after cancelled watches, and how many of them completed. Absent if none. */
   readonly relists?: { readonly started: number; readonly completed: number };
+  /** Absent if there were none to speak of, and up to 0.9.0. */
+  readonly quorumlessReads?: QuorumlessReads;
   /** The members from whose /metrics nothing could be read. Absent if there are none, and up to 0.6.0. */
   readonly withoutMetrics?: readonly string[];
   /** Each application that has a command. Absent up to 0.8.0. */

@@ -22,14 +22,15 @@ import { percentilesIn, readThresholds } from "../../metrics/thresholds.ts";
 import { warmingQualifiers } from "../../metrics/warm-up.ts";
 import { keysPerRange } from "../../model/data-set.ts";
 import { type HistoryHeader, sharesEvents } from "../../model/history.ts";
-import type { Plan } from "../../model/plan.ts";
+import { type Plan, roleOf } from "../../model/plan.ts";
 import { hasProxyContainer, plannedPath } from "../../model/proxies.ts";
 import { withEnvironmentQualifiers } from "../../model/qualifiers.ts";
+import { isRaftGroup } from "../../model/roles.ts";
 import type { Environment, Samples } from "../../model/samples.ts";
 import type { ServerSamples } from "../../model/server.ts";
 import { isContention } from "../../model/starvation.ts";
 import { traitsField, traitsOf } from "../../model/store-traits.ts";
-import { longestRttMs } from "../../model/topology.ts";
+import { longestRttMs, rttMsBetween } from "../../model/topology.ts";
 import { settingsOf } from "../../plan/workloads.ts";
 import type { Registry } from "../../registry.ts";
 import type { Journal } from "../journal.ts";
@@ -106,6 +107,7 @@ export function samplesSettingsOf(plan: Plan): SamplesSettings {
     keysPerRange: keysPerRange(plan.keys),
     members: plannedMembers(plan),
     siteRttMs: longestRttMs(plan.topology),
+    ...(formsQuorum(plan) && { minRttMsBetween: (one, other) => minRttMsBetween(plan, one, other) }),
     watcherCount: plan.clients.watchersPerMember * plan.members,
     watchedMembers: hasCompleteWatchers(plan) ? plannedMembers(plan) : [],
     placesOf: (member) => placesOf(plan, member),
@@ -115,6 +117,18 @@ export function samplesSettingsOf(plan: Plan): SamplesSettings {
     plannedIntervals: plannedIntervalNames(plan),
     percentiles: percentilesIn(readThresholds(plan).thresholds),
   };
+}
+
+/** A proxy, or a store on a shared database, asks none of the other processes that serve clients. */
+function formsQuorum({ target }: Plan): boolean {
+  const role = roleOf(target);
+  return role === undefined || isRaftGroup(role);
+}
+
+/** Shopify's Toxiproxy rounds a round trip to whole milliseconds. */
+function minRttMsBetween(plan: Plan, one: string, other: string): number {
+  const rttMs = plan.topology === undefined ? 0 : rttMsBetween(plan.topology, one, other);
+  return plannedPath(plan) === "toxiproxy" ? Math.round(rttMs) : rttMs;
 }
 
 /** What a run's metrics need besides its history, as plain data. */

@@ -6,6 +6,7 @@ import { measuredIntervals } from "../../metrics/intervals.ts";
 import { metricsOf } from "../../metrics/metrics.ts";
 import { evaluateRunThresholds, readThresholds } from "../../metrics/thresholds.ts";
 import { type RunEvent, wasCutShort } from "../../model/events.ts";
+import { formatCount, formatDuration, formatShare, plural } from "../../model/format.ts";
 import { ABOUT_RUN, about, type Evidence } from "../../model/outcome.ts";
 import { outsideKills } from "../../model/outside-kills.ts";
 import { hasRaceDetector, type Plan } from "../../model/plan.ts";
@@ -48,6 +49,7 @@ export function withMetrics(checked: Verdict, run: MeasuredRun, measured: Sample
     amendVerdict(withListAdvice(checked, plan, events), [
       ...unjudgedRequests(plan, results),
       ...(run.unchecked ?? []),
+      ...quorumlessReadWarnings(samples),
       ...topologyWarnings(samples),
       ...faultWarnings(events),
       ...missWarnings(plan, samples, events),
@@ -90,4 +92,15 @@ function unjudgedRequests(plan: Plan, results: readonly ThresholdResult[]): read
 function topologyWarnings({ environment: { roundTrips = [], path } }: Samples): readonly Evidence[] {
   const summary = roundTripWarning(roundTrips, path);
   return summary === null ? [] : [{ subject: "topology", kind: "warning", summary }];
+}
+
+/** This is no violation, because a leader that holds a lease may answer alone. The checks find the stale reads. */
+function quorumlessReadWarnings({ quorumlessReads }: Samples): readonly Evidence[] {
+  if (quorumlessReads === undefined) return [];
+  const { count, reads, fastest } = quorumlessReads;
+  const summary =
+    `${formatCount(count)} of ${plural(reads, "linearizable read")} (${formatShare(count, reads)}) were too fast to have asked a quorum: ` +
+    `${fastest.member} answered one in ${formatDuration(fastest.latencyNs)}, and asking another member takes at least ${formatDuration(fastest.roundTripNs)}. ` +
+    "Unless the store's leader holds a lease for reads, such reads can be stale";
+  return [{ subject: "read quorum", kind: "warning", summary }];
 }

@@ -348,6 +348,13 @@ export const SAMPLES: Format<Samples> = format(
     recoveryFrom: text.optional(),
     unrecovered: text.optional(),
     relists: z.object({ started: number, completed: number }).optional(),
+    quorumlessReads: z
+      .object({
+        count: number,
+        reads: number,
+        fastest: z.object({ member: text, latencyNs: number, roundTripNs: number }),
+      })
+      .optional(),
     degradationNs: number.optional(),
     electionsWithoutFault: number.optional(),
     outsideRestarts: z.array(z.object({ member: text, count: number, lastNs: number })).optional(),
