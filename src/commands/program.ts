@@ -153,7 +153,7 @@ const COMMANDS: Readonly<Record<string, readonly CommandEntry[]>> = {
     },
     {
       usage: "doctor [options]",
-      description: "check that this host can run the quickstart (exit code 0), and which optional tools it has",
+      description: "check that this host can run a plan (exit code 0), and which optional tools it has",
       load: async () => (await import("./doctor/doctor.ts")).DOCTOR,
     },
     {
@@ -168,9 +168,9 @@ const COMMANDS: Readonly<Record<string, readonly CommandEntry[]>> = {
 const EXAMPLES = `
 Examples:
   # partition the leader under load, check the responses and write a report
-  faultline run quickstart
+  faultline run read-heavy
   # run the same plan against a release of Go etcd
-  faultline run quickstart --target etcd@${NEWEST_ETCD}
+  faultline run read-heavy --target etcd@${NEWEST_ETCD}
   # try random plans for ten minutes, and shrink the plans that fail
   faultline hunt --budget 10m`;
 

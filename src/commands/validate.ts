@@ -2,6 +2,7 @@
 
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
+import { groupBy } from "../base/group-by.ts";
 import { displayName } from "../env/node/text-files.ts";
 import { comparedPlan } from "../harness/bench/compare/compared-plan.ts";
 import { comparedMetrics, readLimits, withDefaultLimits } from "../harness/bench/compare/limits.ts";
@@ -300,20 +301,20 @@ function validatedText({ kind, name, plans, warnings: general = [] }: Validated,
       "\n",
     );
   return [
-    `${kind} ${name} has no errors`,
-    ...plans.flatMap(({ name, checks, thresholds, metrics }) => [
-      ...(kind === "suite" ? ["", name] : []),
-      ...list("checks", checks.length === 0 ? [] : [checks.join(", ")]),
-      ...list("thresholds", thresholds),
-      ...list(
-        "metrics",
-        kind === "suite" && areCosts(metrics) ? [COSTS_HINT] : metricLines(metrics.map((one) => one.name)),
-      ),
-    ]),
-    ...(plans.length > 0 && plans.every(({ metrics }) => areCosts(metrics)) ? [] : ["", ...THRESHOLD_HINTS]),
-    // The metrics fill more than a screen, so the answer and the warnings come last.
-    "",
     ...conclusion(`The ${kind} ${name} is`),
+    ...plans.flatMap(({ name, checks, thresholds, metrics }) => {
+      const names = metrics.flatMap((one) => splitMetricName(one.name) ?? []);
+      const intervals = areCosts(metrics) ? [] : [...new Set(names.map(({ where }) => where))];
+      return [
+        "",
+        ...(kind === "suite" ? [name] : []),
+        ...list("checks", checks.length === 0 ? [] : [checks.join(", ")]),
+        ...list("thresholds", thresholds),
+        ...list("intervals", intervals.length < 2 ? [] : [intervals.join(", ")]),
+        ...list("metrics", kind === "suite" && areCosts(metrics) ? [COSTS_HINT] : metricLines(names, intervals)),
+      ];
+    }),
+    ...(plans.length > 0 && plans.every(({ metrics }) => areCosts(metrics)) ? [] : ["", ...THRESHOLD_HINTS]),
   ].join("\n");
 }
 
@@ -321,10 +322,21 @@ function areCosts(metrics: ValidatedPlan["metrics"]): boolean {
   return metrics.some(({ name }) => splitCostMetric(name) !== null);
 }
 
-/** Groups metric names into one line per SUBJECT.INTERVAL prefix, such as "put.steady.{throughput,errors,p50}". */
-function metricLines(names: readonly string[]): readonly string[] {
-  const measures = new Map<string, string[]>();
-  for (const { what, where, measure } of names.flatMap((name) => splitMetricName(name) ?? []))
-    measures.set(`${what}.${where}`, [...(measures.get(`${what}.${where}`) ?? []), measure]);
-  return [...measures].map(([start, all]) => `${start}.${all.length === 1 ? all[0] : `{${all.join(",")}}`}`);
+type MetricName = NonNullable<ReturnType<typeof splitMetricName>>;
+
+/**
+ * One line for the measures that a subject has in the same intervals, such as "put.{steady,run}.{errors,p50}". The word
+ * INTERVAL stands for all of `intervals`. Costs have none, and get a line for each case.
+ */
+function metricLines(names: readonly MetricName[], intervals: readonly string[]): readonly string[] {
+  const braced = (words: readonly string[]): string => (words.length === 1 ? words.join() : `{${words.join()}}`);
+  const subjects = groupBy(names, ({ what, where }) => (intervals.length === 0 ? `${what}.${where}` : what));
+  return [...subjects.values()].flatMap((own) => {
+    const measures = [...groupBy(own, ({ measure }) => measure)].map(([measure, all]) => {
+      const isInAll = all.length > 1 && all.length === intervals.length;
+      return { measure, start: `${own[0]?.what}.${isInAll ? "INTERVAL" : braced(all.map(({ where }) => where))}` };
+    });
+    const lines = groupBy(measures, ({ start }) => start);
+    return [...lines].map(([start, all]) => `${start}.${braced(all.map(({ measure }) => measure))}`);
+  });
 }

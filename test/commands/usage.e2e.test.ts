@@ -112,7 +112,7 @@ test("faultline run without a plan lists the plans with which faultline plans be
   const [run, plans] = [await faultline("run"), await faultline("plans")];
   assert.deepEqual([run.code, run.stdout, plans.code, plans.stderr], [64, "", 0, ""]);
   assert.match(run.stderr, /^faultline run: missing argument: a plan\n/);
-  assert.match(plans.stdout, /^ {2}quickstart +Reads in both modes, .*\n/m);
+  assert.match(plans.stdout, /^ {2}read-heavy +Nine reads in ten, .*\n/m);
   const starters = /^Start here:\n(.*?\n)\n/s.exec(plans.stdout)?.[1];
   assert.ok(run.stderr.endsWith(`Start with one of these:\n${starters}`), run.stderr);
 });

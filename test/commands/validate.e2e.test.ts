@@ -41,12 +41,15 @@ test("a plan is listed with its checks, thresholds and metrics, and a missing ta
     "etcd=/no/such/etcd",
   );
   assert.deepEqual([code, stderr], [0, ""]);
-  assert.match(stdout, /^plan mine has no errors\n {2}checks +linearizable\n {2}thresholds +put\.steady\.p99 < 50ms\n/);
   assert.match(
     stdout,
-    /is valid, with 2 warnings\.\n\nwarning: the target is missing: .*\n\nwarning: put\.steady\.p99 .* gets about 300: .*\n$/,
+    /\n\n {2}checks +linearizable\n {2}thresholds +put\.steady\.p99 < 50ms\n {2}intervals +steady, cut, after-cut, /,
   );
-  assert.match(stdout, /^ +put\.after-cut\.\{throughput,errors,p50,.*max,outage\}$/m);
+  assert.match(
+    stdout,
+    /^The plan mine is valid, with 2 warnings\.\n\nwarning: the target is missing: .*\n\nwarning: put\.steady\.p99 .* gets about 300: .*\n\n {2}checks/,
+  );
+  assert.match(stdout, /^ +put\.INTERVAL\.\{throughput,errors,p50,.*max,outage\}$/m);
 });
 
 test("a suite from standard input is listed with its plans, as JSON", async () => {

@@ -13,14 +13,14 @@ import { checkTools } from "./tools.ts";
 interface DoctorReport {
   readonly faultlineVersion: string;
   readonly platform: string;
-  /** Whether everything that the quickstart requires is present. */
+  /** Whether everything that a first run requires is present. */
   readonly ready: boolean;
   readonly findings: readonly Prerequisite[];
 }
 
 const COLOURS = { ok: "green", poor: "yellow", missing: "yellow", needed: "red" } as const;
 
-/** Exits with code 69 if the quickstart cannot run. */
+/** Exits with code 69 if a first run cannot start. */
 export const DOCTOR: Command = defineCommand({
   name: "doctor",
   options: {
@@ -59,7 +59,7 @@ function diagnosisText({ faultlineVersion, platform, ready, findings }: DoctorRe
     return remedy === null ? [row] : [row, `${indent}needed for: ${enables}`, `${indent}fix: ${remedy}`];
   });
   const conclusion = ready
-    ? "This machine can run the quickstart: use npm start in a clone, or faultline run quickstart"
-    : "This machine cannot run the quickstart yet.";
+    ? "This machine can run a plan: use npm start in a clone, or faultline run read-heavy"
+    : "This machine cannot run a plan yet.";
   return [`faultline ${faultlineVersion} on ${platform}`, "", ...rows, "", paint(conclusion, "bold")].join("\n");
 }

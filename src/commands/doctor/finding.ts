@@ -3,7 +3,7 @@ export interface Prerequisite {
   readonly name: string;
   /** "poor" means that the requirement is present, but measurements or features suffer. */
   readonly state: "ok" | "poor" | "missing";
-  /** Whether the quickstart plan cannot run without this requirement. */
+  /** Whether a first run cannot start without this requirement. */
   readonly needed: boolean;
   /** A description of what was found, or of what was tried. */
   readonly found: string;

@@ -81,7 +81,7 @@ const TOOLS: readonly Tool[] = [
 ];
 
 /**
- * Looks for the tools on the PATH of `environment`, and queries the Docker engine. The quickstart needs none of them.
+ * Looks for the tools on the PATH of `environment`, and queries the Docker engine. A first run needs none of them.
  */
 export async function checkTools(environment: NodeJS.ProcessEnv): Promise<readonly Prerequisite[]> {
   return await Promise.all([

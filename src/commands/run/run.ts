@@ -58,7 +58,7 @@ const REPEAT_MAX = 1000;
 const OPTIONS = {
   plan: argument(
     "[plan]",
-    "a plan file, a run folder, the name of a built-in plan such as quickstart, or - for standard input",
+    "a plan file, a run folder, the name of a built-in plan such as read-heavy, or - for standard input",
   ).with({ whenMissing: () => noSuchPlan("") }),
   ...section("Choose the store:", {
     target: option("<target>", `the store to test (overrides the plan): ${TARGET_FORMS}`),

@@ -14,6 +14,8 @@ export const STARTER_GROUP: PlanGroup = {
   plans: ["read-heavy", "quickstart", "trial", "steady", "faults", "kubernetes"],
 };
 
+export const BUG_GROUP: PlanGroup = { name: "bugs", title: "Reproduce a known bug", plans: ["bugs/"] };
+
 export const PLAN_GROUPS: readonly PlanGroup[] = [
   STARTER_GROUP,
   {
@@ -78,7 +80,7 @@ export const PLAN_GROUPS: readonly PlanGroup[] = [
     ],
   },
   { name: "apps", title: "Test an application", plans: ["apps/"] },
-  { name: "bugs", title: "Reproduce a known bug", plans: ["bugs/"] },
+  BUG_GROUP,
 ];
 
 /** Those of `all` that are in the group, in its order. */

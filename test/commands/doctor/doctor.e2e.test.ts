@@ -66,7 +66,7 @@ const FAKES = {
   chromium: 'echo "complaint" >&2; echo "Chromium 156.0.8078.79 built on Debian GNU/Linux 12 (bookworm)"',
 };
 
-test("a machine with nothing but Node can run the quickstart, and gets a fix for each missing tool", async () => {
+test("a machine with nothing but Node can run a plan, and gets a fix for each missing tool", async () => {
   const { code, stdout, stderr } = await doctor({});
   assert.equal(code, 0, stderr + stdout);
   assert.match(stdout, /^ok {7}node {7}\d+\.\d+\.\d+$/m);
@@ -74,7 +74,7 @@ test("a machine with nothing but Node can run the quickstart, and gets a fix for
   const browser = existsSync("/Applications/Google Chrome.app") ? [] : ["chromium"];
   for (const name of ["docker", "etcd", "etcdctl", "go", "toxiproxy", ...browser])
     assert.match(stdout, new RegExp(`^missing {2}${name} +no .*\\n +needed for: \\S.*\\n +fix: \\S.*$`, "m"), name);
-  assert.match(stdout, /\nThis machine can run the quickstart: .*faultline run quickstart\n$/);
+  assert.match(stdout, /\nThis machine can run a plan: .*faultline run read-heavy\n$/);
   // The third column starts at the same position in every row.
   const columns = stdout.split("\n").flatMap((line) => /^(?:ok|poor|missing) +\S+ +/.exec(line)?.[0].length ?? []);
   assert.deepEqual([...new Set(columns)].length, 1, stdout);
@@ -187,7 +187,7 @@ test("an unwritable report directory gives exit code 69 and a fix", async () => 
     stdout,
     /^missing {2}disk +cannot write to .*: ENOTDIR.*\n.*\n +fix: choose another directory with --out$/m,
   );
-  assert.match(stdout, /\nThis machine cannot run the quickstart yet\.\n$/);
+  assert.match(stdout, /\nThis machine cannot run a plan yet\.\n$/);
 });
 
 test("the disk probe leaves an existing directory unchanged, and does not create a missing one", async () => {

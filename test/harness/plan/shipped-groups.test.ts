@@ -26,3 +26,12 @@ test("the JSON stays one list in the order of the names, and adds each plan's gr
   );
   assert.equal(listed.find(({ name }) => name === "quickstart").group, "start");
 });
+
+test("the bug plans are listed only on request", async () => {
+  const [usual, bugs] = [await faultlineInProcess("plans"), await faultlineInProcess("plans", "--bugs")];
+  const listed = [usual, bugs].map(({ stdout }) => [...stdout.matchAll(/^ {2}(\S+)/gm)].map(([, name]) => name).sort());
+  const names = shippedPlans().map(({ name }) => name);
+  const expected = [false, true].map((isBug) => names.filter((name) => name.startsWith("bugs/") === isBug).sort());
+  assert.deepEqual(listed, expected);
+  assert.match(usual.stdout, /\n\d+ more plans reproduce known bugs: .* plans --bugs\n/);
+});
