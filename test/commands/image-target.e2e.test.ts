@@ -1,8 +1,10 @@
-/** Tests the refusals of `etcd@image:REF` that need no Docker engine. */
+/** Tests the refusals of image targets, and of etcd-ts in place of Go etcd, that need no Docker engine. */
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { shellWord } from "../../src/base/shell-word.ts";
+import { PACKAGE_FOLDER } from "../../src/harness/host/package.ts";
 import { mockEngine } from "../harness/runtimes/docker/mock-engine.ts";
 import { faultline, Workspace } from "../support/faultline.ts";
 
@@ -24,6 +26,14 @@ test("an image needs the runtime docker", async () => {
   const refused = await faultline("suite", suite, "--against", IMAGE, "--out", place.reports);
   assert.equal(refused.code, 64, refused.stderr);
   assert.match(refused.stderr, /^faultline: etcd@image:\S+: an image runs only in containers: add --runtime docker\n$/);
+});
+
+test("etcd-ts is refused as a binary of Go etcd", async () => {
+  const link = join(place.folder, "etcd");
+  symlinkSync(join(PACKAGE_FOLDER, "dist/src/etcd/main.js"), link);
+  const { code, stderr } = await place.run("--target", `etcd=${link}`).ended;
+  assert.equal(code, 69, stderr);
+  assert.ok(stderr.includes(`is etcd-ts, not Go etcd: name it as ${shellWord(`ts=${PACKAGE_FOLDER}`)}\n`), stderr);
 });
 
 test("an image that only a file names does not reach the engine without --trust", async (t) => {
@@ -50,5 +60,7 @@ test("an image that only a file names does not reach the engine without --trust"
     assert.equal(code, 64, stderr);
     assert.match(stderr, /names the image etcd@image:example\/etcd:v1, which is pulled and run .* --trust\n/);
   }
+  const own = await faultline("run", written("ts.yaml", { ...plan, target: "ts@image:example/etcd:v1" }));
+  assert.match(own.stderr, /names the image ts@image:example\/etcd:v1, which is pulled and run .* --trust\n/);
   assert.deepEqual(engine.requests, []);
 });

@@ -114,8 +114,8 @@ export interface EtcdTsTarget extends HasTraits {
   readonly kind: "ts";
   /** A built checkout or an installed package of faultline. Default: this package. */
   readonly directory?: string;
-  /** The source to build, in place of `directory`. */
-  readonly source?: GitSource;
+  /** The source to build or the image to run, in place of `directory`. */
+  readonly source?: GitSource | ImageSource;
 }
 
 /** Source code in a git repository on this machine. */
@@ -251,7 +251,7 @@ export function withoutOfficial(text: string): string {
   return text.replace(/^(etcd@\d[^+]*)\+official(?=\+|$)/, "$1");
 }
 
-/** A container image with the layout of etcd's official ones. */
+/** A container image that holds the store. */
 export interface ImageSource {
   readonly kind: "image";
   /** As Docker takes it: a name with an optional tag or digest, or an image's ID. */

@@ -38,7 +38,7 @@ import { findConfined, requireConfined } from "../stored/confined-path.ts";
 import { RUN_FILES } from "../stored/run-files.ts";
 import { absoluteTarget, locatedTarget, refuseUntrusted } from "../targets/file/consent.ts";
 import { isTargetPath } from "../targets/file/kind.ts";
-import { isImageTarget } from "../targets/go-etcd-image.ts";
+import { isImageTarget } from "../targets/image-spec.ts";
 import { isSourceTarget } from "../targets/source/spec.ts";
 import { unpackFiles } from "./embedded-files.ts";
 import { withTestedBuild } from "./tested-source.ts";

@@ -11,7 +11,7 @@ import { readTarget } from "../plan/target.ts";
 import { isFile } from "../plugins/files.ts";
 import { orRefusal } from "../run/fit/load.ts";
 import { findPlan, readInputFile, readThresholdFile } from "../run/plan-file.ts";
-import { IMAGE_NEEDS_DOCKER, isImageTarget } from "../targets/go-etcd-image.ts";
+import { IMAGE_NEEDS_DOCKER, isImageTarget } from "../targets/image-spec.ts";
 import { fingerprintOf, isRevisedSinceRelease } from "./file/fingerprint.ts";
 import { withKnownFile } from "./file/known-file.ts";
 import { type FoundPlan, type PlanFinder, parseSuite } from "./file/parse.ts";

@@ -1,6 +1,6 @@
 /**
- * The targets `ts`, `ts=DIR`, `ts@git:DIR` and `mutant:NAME`: this package's etcd-ts, another package's, one that is
- * built from source, and one with a seeded bug.
+ * The targets `ts`, `ts=DIR`, `ts@git:DIR`, `ts@image:REF` and `mutant:NAME`: this package's etcd-ts, another
+ * package's, one that is built from source, one in an image, and one with a seeded bug.
  */
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
@@ -10,10 +10,12 @@ import { MEMBER_NODE_OPTIONS, nodeCommand } from "../../base/node-options.ts";
 import { MUTANT_NAMES } from "../../mutants/names.ts";
 import { CommandFailure, runCommand } from "../host/exec.ts";
 import { type BuildIdentity, buildText } from "../model/build.ts";
-import type { EtcdTsTarget, GitSource, MutantTarget } from "../model/plan.ts";
+import type { EtcdTsTarget, GitSource, ImageSource, MutantTarget } from "../model/plan.ts";
 import { withBuildErrors } from "./build-errors.ts";
 import { buildHash, fileChecksum } from "./build-hash.ts";
 import { etcdFlags } from "./command-line.ts";
+import { etcdTsMemberImage, etcdTsRestoreTool, findEtcdTsImage } from "./etcd-ts-image.ts";
+import { formatImage, IMAGE_NEEDS_DOCKER, parseImage, whyNotImage } from "./image-spec.ts";
 import { OWN_ROOT, packageIdentity } from "./package-identity.ts";
 import { buildTsSource } from "./source/build-ts.ts";
 import { pinned } from "./source/pinned.ts";
@@ -77,6 +79,8 @@ const ANY_PACKAGE = {
   profilerOptions: ["--no-turbo-inlining"],
   flags: etcdTsFlags,
   runsOnNode: true,
+  // The package may be of any release.
+  variations: { flags: [], peerTls: false },
 } as const satisfies Partial<ServerBuild>;
 
 /** A build that has the mutants' program too. */
@@ -87,44 +91,50 @@ const WITH_HOOKS = {
 } as const satisfies Partial<ServerBuild>;
 /** Go etcd's suffixes are accepted, and change nothing: the hooks are used whenever a plan needs them. */
 const HOOK_SUFFIXES = /(\+failpoints|\+instrumented){1,2}$/;
-const WITH_RACE = /^ts(?:@git:.*|(?:\+[a-z]+)*)\+race(?:\+[a-z]+)*$/;
+const WITH_RACE = /^ts(?:@(?:git|image):.*|(?:\+[a-z]+)*)\+race(?:\+[a-z]+)*$/;
 
 export const ETCD_TS: TargetKind<EtcdTsTarget> = {
   name: "ts",
   implementation: "other",
-  description: "etcd-ts: this package's, that of a built package in DIR, or a checkout, which is built on first use.",
-  forms: ["ts", "ts=DIR", "ts@git:DIR[#REVISION]"],
+  description:
+    "etcd-ts: this package's, that of a built package in DIR or of an image, or a checkout, which is built on first use.",
+  forms: ["ts", "ts=DIR", "ts@git:DIR[#REVISION]", "ts@image:REF"],
   parse(text) {
     if (text === "ts") return { kind: "ts" };
     if (WITH_RACE.test(text)) return null;
-    const source = parseSource(text.replace(HOOK_SUFFIXES, ""));
+    const source = parseSource(text.replace(HOOK_SUFFIXES, "")) ?? parseImage(text);
     if (source !== null) return { kind: "ts", source };
     return text.startsWith("ts=") && text !== "ts=" ? { kind: "ts", directory: text.slice("ts=".length) } : null;
   },
-  whyInvalid: (text) => (WITH_RACE.test(text) ? `"${text}": only Go etcd has a race detector` : whyNotSource(text)),
+  whyInvalid: (text) =>
+    WITH_RACE.test(text) ? `"${text}": only Go etcd has a race detector` : (whyNotSource(text) ?? whyNotImage(text)),
   guess(text) {
     if (text === "etcd-ts") return "ts";
     return text !== "" && existsSync(join(text, "package.json")) ? `ts=${text}` : null;
   },
   format({ directory, source }) {
-    if (source) return formatSource("ts", source);
+    if (source) return source.kind === "image" ? formatImage("ts", source) : formatSource("ts", source);
     return directory === undefined ? "ts" : `ts=${directory}`;
   },
   resolve({ directory, source }, context) {
+    if (source?.kind === "image") throw new TargetError(IMAGE_NEEDS_DOCKER);
     if (source) return findSourceBuild(source, context);
     return directory === undefined ? ownExecutable(null, context) : findInPackage(directory, context);
   },
   whyMissing({ directory, source }, { environment }) {
+    if (source?.kind === "image") return IMAGE_NEEDS_DOCKER;
     const folder = source?.repository ?? directory;
     return folder === undefined || existsSync(resolveUserPath(folder, environment)) ? null : `${folder} does not exist`;
   },
   async flagSupport({ directory, source }, context) {
+    // An image does not show its release, so it is taken for a later one than the first.
+    if (source?.kind === "image") return () => true;
     const sources = directory === undefined ? source : { repository: directory };
     const manifest = sources === undefined ? "" : await readSourceFile(sources, "package.json", context);
     return () => !FIRST_VERSION.test(manifest);
   },
   describe({ directory, source }) {
-    if (source) return sourceBuild(source);
+    if (source) return source.kind === "image" ? imageBuild(source) : sourceBuild(source);
     return directory === undefined ? ownBuild(null) : packageBuild(directory);
   },
 };
@@ -185,8 +195,6 @@ function ownBuild(mutant: string | null): Partial<ServerBuild> {
 function packageBuild(directory: string): Partial<ServerBuild> {
   return {
     ...ANY_PACKAGE,
-    // The package may be of any release.
-    variations: { flags: [], peerTls: false },
     hasLocalImage: true,
     findRestoreTool: async (context, builder) => restoreToolOf(builder, (await findInPackage(directory, context)).root),
     async image(context, builder) {
@@ -204,6 +212,15 @@ function sourceBuild(source: GitSource): Partial<ServerBuild> {
       const { root, label, identity } = await findSourceBuild(source, context);
       return { ...(await imageOf(variantOf(null, context), builder, root)), label, identity };
     },
+  };
+}
+
+function imageBuild(source: ImageSource): Partial<ServerBuild> {
+  return {
+    ...ANY_PACKAGE,
+    requireGivenImage: (reader) => findEtcdTsImage(source, reader),
+    image: (_, builder) => etcdTsMemberImage(source, builder),
+    findRestoreTool: (_, builder) => etcdTsRestoreTool(source, builder),
   };
 }
 

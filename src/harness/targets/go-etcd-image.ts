@@ -5,7 +5,8 @@ import { assert } from "../../base/assert.ts";
 import type { ImageSource } from "../model/plan.ts";
 import { buildHash } from "./build-hash.ts";
 import { NoRestoreProgram } from "./go-etcd-restore.ts";
-import { type GoEtcdVersion, parseVersion, restoreToolName } from "./go-etcd-version.ts";
+import { type GoEtcdVersion, parseVersion, restoreToolName, showsEtcdTs } from "./go-etcd-version.ts";
+import { formatImage } from "./image-spec.ts";
 import { pinned } from "./source/pinned.ts";
 import {
   type ContainerImage,
@@ -19,12 +20,6 @@ import {
 const REPOSITORY = "gcr.io/etcd-development/etcd";
 /** The server's path in the official images. */
 export const OFFICIAL_PROGRAM = "/usr/local/bin/etcd";
-
-const PREFIX = "etcd@image:";
-/** A reference becomes part of the path of a request to the engine, so it has only Docker's characters. */
-const REFERENCE = /^(?!.*\.\.)[a-zA-Z0-9][\w.:/@-]{0,500}$/;
-
-export const IMAGE_NEEDS_DOCKER = "an image runs only in containers: add --runtime docker";
 
 /** The image of a release. FAULTLINE_ETCD_IMAGE names another repository, such as a mirror. */
 export function officialImage(version: string, environment: NodeJS.ProcessEnv): string {
@@ -42,26 +37,6 @@ export function officialRestoreProgram(version: string): string {
   return posix.join(posix.dirname(OFFICIAL_PROGRAM), restoreToolName(version));
 }
 
-/** Whether `text` names an image, whether or not the rest of it is valid. */
-export function isImageTarget(text: string): boolean {
-  return text.startsWith(PREFIX);
-}
-
-/** Parses an image target without its suffixes. Returns null if it is invalid, or another form of target. */
-export function parseImage(text: string): ImageSource | null {
-  const reference = text.slice(PREFIX.length);
-  return isImageTarget(text) && REFERENCE.test(reference) ? { kind: "image", reference } : null;
-}
-
-/** Explains why `parseImage` rejected `text`. Returns null if it is another form of target. */
-export function whyNotImage(text: string): string | null {
-  return isImageTarget(text) ? `${JSON.stringify(text)} must name an image, as in ${PREFIX}NAME:TAG` : null;
-}
-
-export function formatImage({ reference }: ImageSource): string {
-  return `${PREFIX}${reference}`;
-}
-
 interface EtcdImage extends GoEtcdVersion {
   readonly image: EngineImage;
 }
@@ -71,10 +46,13 @@ interface EtcdImage extends GoEtcdVersion {
  * its tag moves. Rejects with `EnvironmentError`, or with the signal's reason.
  */
 export function findEtcdImage(source: ImageSource, reader: ImageReader): Promise<EtcdImage> {
-  return pinned(formatImage(source), async () => {
+  return pinned(formatImage("etcd", source), async () => {
     const { reference } = source;
     const image = await reader(reference);
     const output = await image.outputOf([OFFICIAL_PROGRAM, "--version"]);
+    // The default image of etcd-ts has its server only under its own name.
+    if (showsEtcdTs(output ?? (await image.outputOf(["etcd-ts", "--version"])) ?? ""))
+      throw new TargetError(`${reference} holds etcd-ts, not Go etcd: name it as ${formatImage("ts", source)}`);
     if (output === null)
       throw new TargetError(`${reference} has no ${OFFICIAL_PROGRAM}: it needs the layout of etcd's official images`);
     const version = parseVersion(output);
@@ -92,7 +70,7 @@ export async function memberImageOf(
   assert(fromEngine !== undefined, "an image target is refused without a Docker engine");
   const { version, compiler, commit = null, image } = await findEtcdImage(source, fromEngine);
   return {
-    image: await image.asMember(version),
+    image: await image.asMember(version, [OFFICIAL_PROGRAM]),
     label: `etcd ${version}${suffix} (image ${source.reference}, ${compiler})`,
     identity: { version, commit, dirty: false, hash: buildHash("image", image.content) },
   };
@@ -105,5 +83,5 @@ export async function restoreToolIn(source: ImageSource, builder: ImageBuilder |
   const program = officialRestoreProgram(version);
   if ((await image.outputOf([program, "version"])) === null)
     throw new NoRestoreProgram(`restoring a backup needs ${program}, which ${source.reference} lacks`);
-  return { image: await image.asMember(version), command: [program] };
+  return { image: await image.asMember(version, [OFFICIAL_PROGRAM]), command: [program] };
 }

@@ -1,4 +1,6 @@
 /** Reads what Go etcd prints for `--version`, and tells what follows from its version. */
+import { realpathSync } from "node:fs";
+import { shellWord } from "../../base/shell-word.ts";
 import { onPath, runCommand } from "../host/exec.ts";
 import type { BuildOrigin } from "../model/build.ts";
 import { NEWEST_ETCD } from "../model/newest-etcd.ts";
@@ -30,7 +32,7 @@ export interface GoEtcd extends GoEtcdVersion {
   readonly origin?: BuildOrigin;
 }
 
-/** Runs the binary with `--version`. Resolves with null if there is no such program. */
+/** Runs the binary with `--version`. Resolves with null if there is no such program. Refuses etcd-ts. */
 export async function readVersion(binary: string, { environment, signal }: ResolveContext): Promise<GoEtcd | null> {
   const output = await runCommand([binary, "--version"], {
     environment: { ...environment, ...architectureOptIn(environment) },
@@ -44,9 +46,26 @@ export async function readVersion(binary: string, { environment, signal }: Resol
     throw error;
   });
   if (output === null) return null;
+  if (showsEtcdTs(output))
+    throw new TargetError(`${binary} is etcd-ts, not Go etcd: name it as ${etcdTsTargetOf(binary, environment)}`);
   const version = parseVersion(output);
   if (version === null) throw new TargetError(`${binary} does not report an etcd version; ${OTHER_BINARY_ADVICE}`);
   return { binary, ...version };
+}
+
+/**
+ * Whether the output of `--version` is that of etcd-ts, which must not be forgiven Go etcd's known defects. Every
+ * release of it reports an etcd version, and Node's version in place of Go's.
+ */
+export function showsEtcdTs(output: string): boolean {
+  return /^Node Version: v\d/m.test(output) && !/^Go Version: /m.test(output);
+}
+
+/** The target for a program that is etcd-ts. A script that starts it does not show where its package is. */
+function etcdTsTargetOf(binary: string, environment: NodeJS.ProcessEnv): string {
+  const path = binary.includes("/") ? binary : onPath(binary, environment);
+  const [, root] = /^(.+)\/dist\/src\/etcd\/main\.js$/.exec(path === null ? "" : realpathSync(path)) ?? [];
+  return root === undefined ? "ts=DIR, where DIR is the folder of its package" : shellWord(`ts=${root}`);
 }
 
 /** The program that restores the backups of a release. etcdutl came with 3.5. */
@@ -54,7 +73,7 @@ export function restoreToolName(version: string): string {
   return /^3\.[0-4]\./.test(version) ? "etcdctl" : "etcdutl";
 }
 
-/** Null if the output is not that of Go etcd. */
+/** Null if the output has no etcd version. */
 export function parseVersion(output: string): GoEtcdVersion | null {
   const version = /^etcd Version: (\S+)$/m.exec(output)?.[1];
   if (version === undefined) return null;

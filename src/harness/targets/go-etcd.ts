@@ -22,20 +22,11 @@ import { buildHash, commandChecksums } from "./build-hash.ts";
 import { goEtcdFlags, raceBuildFlags } from "./command-line.ts";
 import { type BuildVariant, INSTRUMENTED, suffixOf, WITH_FAILPOINTS, WITH_RACE_DETECTOR } from "./go-etcd-build.ts";
 import { argumentsInRelease, CATCH_UP_ENTRIES_SINCE } from "./go-etcd-flags.ts";
-import {
-  findEtcdImage,
-  formatImage,
-  IMAGE_NEEDS_DOCKER,
-  memberImageOf,
-  officialLabel,
-  officialRestoreProgram,
-  parseImage,
-  restoreToolIn,
-  whyNotImage,
-} from "./go-etcd-image.ts";
+import { findEtcdImage, memberImageOf, officialLabel, officialRestoreProgram, restoreToolIn } from "./go-etcd-image.ts";
 import { findRelease, NO_GO, whyReleaseMissing } from "./go-etcd-release.ts";
 import { canBumpRevision, findReleaseRestoreProgram, findRestoreProgram } from "./go-etcd-restore.ts";
 import { type GoEtcd, OTHER_BINARY_ADVICE, readVersion, restoreToolName } from "./go-etcd-version.ts";
+import { formatImage, IMAGE_NEEDS_DOCKER, parseImage, whyNotImage } from "./image-spec.ts";
 import { buildGoSource, buildGoTool } from "./source/build-go.ts";
 import { pinned } from "./source/pinned.ts";
 import { readSourceFile } from "./source/read-file.ts";
@@ -108,7 +99,7 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
     const { source } = target;
     const suffix = suffixOf(target);
     if (source.kind === "git") return `${formatSource("etcd", source)}${suffix}`;
-    if (source.kind === "image") return `${formatImage(source)}${suffix}`;
+    if (source.kind === "image") return `${formatImage("etcd", source)}${suffix}`;
     if ("version" in source) return `etcd@${source.version}${source.official ? OFFICIAL_SUFFIX : ""}${suffix}`;
     return source.binary === "etcd" && suffix === "" ? "etcd" : `etcd=${source.binary}${suffix}`;
   },
@@ -164,7 +155,7 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
       image: (context, builder) => findImage(target, context, builder),
       findRestoreTool: (context, builder) => findRestoreTool(target, context, builder),
       ...(source.kind === "image"
-        ? { givenImage: source.reference }
+        ? { requireGivenImage: (reader) => findEtcdImage(source, reader) }
         : { hasLocalImage: source.kind !== "version" || suffixOf(target) !== "" }),
     };
   },

@@ -57,10 +57,14 @@ export interface ResolveContext {
 export interface EngineImage {
   /** Identifies the image's content, independently of its name, its labels and the engine. */
   readonly content: readonly string[];
+  /** Its ENTRYPOINT. Empty if it has none. */
+  readonly entrypoint: readonly string[];
+  /** Its CMD, which follows the entry point unless a container is given arguments. */
+  readonly defaultCommand: readonly string[];
   /** Runs a command in it, without a network. Resolves with null if it lacks the program. */
   outputOf(command: readonly string[]): Promise<string | null>;
-  /** Builds the image for members on top of it. It must have the layout of etcd's official images. */
-  asMember(version: string): Promise<string>;
+  /** Builds the image for members on top of it. `server` starts its server, and becomes the entry point. */
+  asMember(version: string, server: readonly string[]): Promise<string>;
 }
 
 /** @internal Finds an image in the engine, or pulls it. Rejects with `EnvironmentError`. */
@@ -236,8 +240,11 @@ export interface ServerBuild extends HasTraits {
   findRestoreTool?(context: ResolveContext, builder?: ImageBuilder): Promise<RestoreTool>;
   /** Whether `image` is always built on this machine, so that pods cannot pull it. Default: false. */
   readonly hasLocalImage?: boolean;
-  /** @internal The reference of the image that is the build itself, which only a Docker engine can run. */
-  readonly givenImage?: string;
+  /**
+   * @internal Present if the build itself is an image, which only a Docker engine can run. It finds or pulls that
+   * image, and rejects with `EnvironmentError` unless the image has the server.
+   */
+  readonly requireGivenImage?: (reader: ImageReader) => Promise<unknown>;
   /** @internal Whether the server is a program for Node, whose version the run records. Default: false. */
   readonly runsOnNode?: boolean;
 }

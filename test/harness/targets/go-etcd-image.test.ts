@@ -1,4 +1,4 @@
-/** How images of Go etcd are written and named. */
+/** How images of Go etcd are written and named. Those of etcd-ts are in etcd-ts-image.test.ts. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { canReplace } from "../../../src/harness/metrics/trends/successions.ts";

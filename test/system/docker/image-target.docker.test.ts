@@ -1,4 +1,4 @@
-/** The target `etcd@image:REF`, on images that the tests build with the layout of etcd's official ones. */
+/** The targets `etcd@image:REF` and `ts@image:REF`, on images that the tests build. */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -25,6 +25,13 @@ members: 1
 keys: { count: 4 }
 phases: [{ name: steady, open: { ratePerSecond: 50 }, duration: 5s, mix: { put: 1, get-linearizable: 1 } }]
 faults: [{ upgrade: { to: ts }, phase: steady, at: 1s, duration: 2s }]
+`;
+
+const STALE_READS_PLAN = `
+name: small
+keys: { count: 4 }
+phases: [{ name: steady, open: { ratePerSecond: 100 }, duration: 4s, mix: { put: 1, get-linearizable: 1 } }]
+faults: [{ partition: { isolate: follower }, phase: steady, at: 1s, duration: 2s }]
 `;
 
 /** Builds an image whose /usr/local/bin/etcd is a shell script, and removes it after the test. */
@@ -102,4 +109,19 @@ test("a suite upgrades from one image to another, and notices that both hold one
   assert.equal(code, 0, stderr + stdout);
   const [{ evidence }] = readSuiteHistory(place.reports).suiteRuns[0].runs;
   assert.ok(evidence.some(({ summary }) => /tonight is the same build as \S+last, with the same/.test(summary)));
+});
+
+test("an image of etcd-ts is tested as what it starts, and is not taken for Go etcd", { timeout }, async (t) => {
+  const engine = await engineFor(t);
+  if (engine === null) return;
+  const built = await findImage({ kind: "mutant", name: "read-locally" }, TARGET_KINDS, context);
+  const mutant = await scriptImage(t, engine, "mutant", null, `${built.reference}\nCMD ["read-locally"]`);
+  const place = new Workspace(STALE_READS_PLAN);
+  t.after(() => place.remove());
+  const failed = await place.run("--target", `ts@image:${mutant}`, "--runtime", "docker").ended;
+  assert.equal(failed.code, 1, failed.stderr + failed.stdout);
+  assert.match(failed.stdout, /FAIL .*stale/i);
+  const refused = await place.run("--target", `etcd@image:${mutant}`, "--runtime", "docker").ended;
+  assert.equal(refused.code, 69, refused.stderr);
+  assert.match(refused.stderr, /mutant holds etcd-ts, not Go etcd: name it as ts@image:\S+:mutant\n/);
 });

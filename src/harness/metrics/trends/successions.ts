@@ -10,7 +10,7 @@ import { BASELINE_MIN } from "./baseline.ts";
 import { Renames } from "./renames.ts";
 
 /** A path, a checkout or an image, with its store and suffixes. Bare `ts` and `etcd`, and releases, do not match. */
-const OWN_BUILD = new RegExp(`^(etcd@image(?=:)|(?:etcd|ts)(?==|@git:)).*?(${SUFFIXES_PATTERN})$`, "s");
+const OWN_BUILD = new RegExp(`^((?:etcd|ts)@image(?=:)|(?:etcd|ts)(?==|@git:)).*?(${SUFFIXES_PATTERN})$`, "s");
 /** A target file's path and version, without the leading steps that only depend on the working directory. */
 const TARGET_FILE = /^(?![a-z][a-z0-9-]*[=@:])(?:\.\.?\/+)*(.+\.(?:ya?ml|json)(?:@[^/@]+)?)$/is;
 

@@ -3,9 +3,8 @@
 import { EnvironmentError } from "../../model/exit.ts";
 import { isExternal, type Plan } from "../../model/plan.ts";
 import type { Registry } from "../../registry.ts";
-import { findEtcdImage } from "../../targets/go-etcd-image.ts";
-import { sourceOf } from "../../targets/lineage.ts";
 import { whyTargetMissing } from "../../targets/missing.ts";
+import { describeTarget } from "../../targets/resolve.ts";
 import type { ImageReader } from "../../targets/target.ts";
 
 /** Reads images in the engine that the Docker CLI would use. */
@@ -26,10 +25,11 @@ export async function whyTargetUnavailable(
   kinds: Registry["targets"],
   environment: NodeJS.ProcessEnv,
 ): Promise<string | null> {
-  const source = isExternal(plan.target) ? null : sourceOf(plan.target);
-  if (source?.kind !== "image" || plan.runtime !== "docker") return await whyTargetMissing(plan, kinds, environment);
+  const { requireGivenImage } = isExternal(plan.target) ? {} : describeTarget(plan.target, kinds);
+  if (requireGivenImage === undefined || plan.runtime !== "docker")
+    return await whyTargetMissing(plan, kinds, environment);
   try {
-    await findEtcdImage(source, engineImages(environment));
+    await requireGivenImage(engineImages(environment));
     return null;
   } catch (error) {
     if (error instanceof EnvironmentError) return error.message;

@@ -150,8 +150,9 @@ function whyNotInRuntime({ runtime, proxy, target, resources }: Plan): string | 
 
 function whyNoCapability(target: LaunchedTarget, { plan, registry, profile }: PlanUse): string | null {
   const name = formatTarget(target, registry.targets);
-  const { capabilities, givenImage } = describeTarget(target, registry.targets);
-  if (givenImage !== undefined && plan.runtime !== "docker") return `${name} is an image, which needs --runtime docker`;
+  const { capabilities, requireGivenImage } = describeTarget(target, registry.targets);
+  if (requireGivenImage !== undefined && plan.runtime !== "docker")
+    return `${name} is an image, which needs --runtime docker`;
   if (plan.peerTls === true && plan.runtime !== "process") return "peerTls: run this plan with --runtime process";
   if (plan.peerTls === true && !capabilities.includes("peer-tls")) return `peerTls: ${name} does not support it`;
   if (profile === true && !capabilities.includes("cpu-profiles"))

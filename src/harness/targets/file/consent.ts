@@ -5,7 +5,7 @@
 import { isAbsolute, join, resolve } from "node:path";
 import { pathArgument, shellWord } from "../../../base/shell-word.ts";
 import { PlanError } from "../../plan/error.ts";
-import { isImageTarget } from "../go-etcd-image.ts";
+import { isImageTarget } from "../image-spec.ts";
 import { isSourceTarget } from "../source/spec.ts";
 import { isTargetPath } from "./kind.ts";
 

@@ -30,6 +30,8 @@ export interface InspectedImage {
   readonly labels: Readonly<Record<string, string>>;
   /** The digests of its layers, and its variables. Unlike `id`, they depend neither on labels nor on the engine. */
   readonly content: readonly string[];
+  readonly entrypoint: readonly string[];
+  readonly defaultCommand: readonly string[];
 }
 
 /** Resolves with null if the engine does not have the image. */
@@ -42,8 +44,14 @@ export async function inspectImage(
     // dockerode's types omit `abortSignal` for this call.
     const limits: object = { abortSignal };
     const found = await dockerode.getImage(reference).inspect(limits);
-    const { Labels, Env } = found.Config;
-    return { id: found.Id, labels: Labels ?? {}, content: [...(found.RootFS?.Layers ?? [found.Id]), ...(Env ?? [])] };
+    const { Labels, Env, Entrypoint, Cmd } = found.Config;
+    return {
+      id: found.Id,
+      labels: Labels ?? {},
+      content: [...(found.RootFS?.Layers ?? [found.Id]), ...(Env ?? [])],
+      entrypoint: [Entrypoint ?? []].flat(),
+      defaultCommand: Cmd ?? [],
+    };
   } catch (error) {
     signal.throwIfAborted();
     if ((error as { readonly statusCode?: number }).statusCode === 404) return null;

@@ -82,11 +82,13 @@ export async function requireImage(reference: string, options: ImageOptions): Pr
 
 /** Implements `ImageReader`. What it returns refers to the image by its ID, because a tag may move. */
 export async function readImage(reference: string, options: ImageOptions): Promise<EngineImage> {
-  const { id, content } = await findOrPull(reference, options);
+  const { id, content, entrypoint, defaultCommand } = await findOrPull(reference, options);
   return {
     content,
+    entrypoint,
+    defaultCommand,
     outputOf: (command) => outputInImage({ id, name: reference }, command, options),
-    asMember: (version) => officialLayoutImage("etcd-image", version, { reference: id, id }, options),
+    asMember: (version, server) => memberImageOn("etcd-image", version, { reference: id, id }, server, options),
   };
 }
 
@@ -174,12 +176,24 @@ async function releaseImage(version: string, options: ImageOptions): Promise<str
     found = await inspectImage(official, options);
   }
   if (found === null) return null;
-  return await officialLayoutImage("etcd-official", version, { reference: official, id: found.id }, options);
+  return await memberImageOn(
+    "etcd-official",
+    version,
+    { reference: official, id: found.id },
+    [OFFICIAL_PROGRAM],
+    options,
+  );
 }
 
-/** Like `binaryImage`, on top of an image with the layout of etcd's official ones. */
-async function officialLayoutImage(kind: string, version: string, base: Base, options: ImageOptions): Promise<string> {
-  const files = [text("Dockerfile", officialDockerfile(base.reference)), text("data/.keep", "")];
+/** Like `binaryImage`, on top of an image in which `server` starts the server. */
+async function memberImageOn(
+  kind: string,
+  version: string,
+  base: Base,
+  server: readonly string[],
+  options: ImageOptions,
+): Promise<string> {
+  const files = [text("Dockerfile", memberDockerfile(base.reference, server)), text("data/.keep", "")];
   return await buildImage({ kind, version, files, dockerfile: "Dockerfile", target: null, base }, options);
 }
 
@@ -295,15 +309,15 @@ ENTRYPOINT ${JSON.stringify(entrypoint)}
 }
 
 /**
- * The Dockerfile on top of etcd's official image. That image has no shell, so /data is copied in and not created by
- * RUN.
+ * The Dockerfile on top of an image that has a server. etcd's official image has no shell, so /data is copied in and
+ * not created by RUN.
  */
-function officialDockerfile(official: string): string {
-  return `FROM ${official}
+function memberDockerfile(base: string, server: readonly string[]): string {
+  return `FROM ${base}
 COPY --chown=1000:1000 data/ /data/
-RUN ["${OFFICIAL_PROGRAM}", "--version"]
+RUN ${JSON.stringify([...server, "--version"])}
 USER 1000:1000
-ENTRYPOINT ["${OFFICIAL_PROGRAM}"]
+ENTRYPOINT ${JSON.stringify(server)}
 `;
 }
 
