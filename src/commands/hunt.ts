@@ -32,7 +32,16 @@ import { type Command, type CommandLine, defineCommand } from "./shared/command.
 import { CommandError } from "./shared/exit.ts";
 import { OPEN } from "./shared/open-page.ts";
 import { option, toggle, type Values } from "./shared/option.ts";
-import { countUpTo, imposedRuntime, JOBS, longBudgetOption, outOption, SET, seedOption } from "./shared/options.ts";
+import {
+  countUpTo,
+  imposedRuntime,
+  JOBS,
+  longBudgetOption,
+  outOption,
+  PROXY,
+  SET,
+  seedOption,
+} from "./shared/options.ts";
 import { outputOptions } from "./shared/outputs.ts";
 import { fanOutRuntime, fansOut, PARALLEL_OPTIONS } from "./shared/parallel-options.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
@@ -49,6 +58,7 @@ const OPTIONS = {
     "use this plan's cluster, workloads and applications, and generate only the phases and faults at random",
   ),
   set: SET,
+  proxy: PROXY,
   budget: longBudgetOption(
     "total time including shrinking, such as 30m or 3h. faultline checks the time only between runs, so the last run may end later",
   ).default("1h"),
@@ -88,10 +98,11 @@ async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Pro
   if (options.set !== undefined && options.plan === undefined) throw new CommandError("--set requires --plan");
   const plugins = await pluginsOf(options);
   const runtime = imposedRuntime(options);
+  const { proxy } = options;
   const loaded =
     options.plan === undefined
       ? null
-      : await loadBasePlan(options.plan, { ...plugins, runtime, set: options.set, target: options.target });
+      : await loadBasePlan(options.plan, { ...plugins, runtime, proxy, set: options.set, target: options.target });
   const { registry } = loaded ?? plugins;
   const warnings = loaded?.warnings ?? [];
   const targetText = options.target ?? (loaded === null ? "ts" : formatTarget(loaded.plan.target, registry.targets));
@@ -106,6 +117,7 @@ async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Pro
     target,
     targetText,
     runtime,
+    proxy,
     base: loaded?.plan,
     findings,
     jobs: options.jobs,
@@ -163,8 +175,8 @@ function reproductionOf(
   line: CommandLine<typeof OPTIONS>,
   isInPods: boolean,
 ): readonly Labelled[] {
-  const { target, plan: base, runtime, set, upgradeTo, includeKnownBugs, blackholes } = OPTIONS;
-  const choices = line.words({ target, plan: base, runtime, set, upgradeTo, includeKnownBugs, blackholes });
+  const { target, plan: base, runtime, proxy, set, upgradeTo, includeKnownBugs, blackholes } = OPTIONS;
+  const choices = line.words({ target, plan: base, runtime, proxy, set, upgradeTo, includeKnownBugs, blackholes });
   // A seed can give another plan here than in a pod, which may lack the privileges for disk faults.
   const args =
     !isInPods && isRepeatedBySeed(plan)

@@ -14,7 +14,7 @@ import { announce } from "../shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { OPEN } from "../shared/open-page.ts";
 import { argument, option, repeatable, type Values } from "../shared/option.ts";
-import { outOption, RUNTIME, SET } from "../shared/options.ts";
+import { outOption, PROXY, RUNTIME, SET } from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "../shared/plugin-options.ts";
 import { enterPrivateNetwork } from "../shared/private-network.ts";
@@ -27,8 +27,8 @@ import { budgetOption, targetsOption } from "./options.ts";
 const DELAY_MAX_MS = 100;
 /** Each delay adds a run for every target and cluster size. */
 const DELAYS_MAX = 6;
-/** Scripts select results by target, size and delay, so the defaults of all three stay as they were released. */
-const DEFAULT_TARGETS = ["ts", "etcd@3.7.3"];
+/** Scripts select results by target, size and delay, so a change of their defaults needs an upgrade step. */
+const DEFAULT_TARGETS = ["ts", "etcd@3.7.5"];
 const DEFAULT_MEMBERS = [1, 3, 5];
 const INTEGER = /^\d+$/;
 /** Delays are exact to a microsecond. */
@@ -56,6 +56,7 @@ const OPTIONS = {
     readRate,
   ),
   runtime: RUNTIME,
+  proxy: PROXY,
   set: SET,
   budget: budgetOption(
     "total time, such as 20m. faultline fits the rate probe and the measurements into this time. With the default options, the benchmark takes 10m to 13m",
@@ -76,7 +77,7 @@ export const READ_MODES: Command = defineCommand({
 });
 
 async function readModes(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
-  const { delays: delaysMs, rate, runtime, set, budget, out } = options;
+  const { delays: delaysMs, rate, runtime, proxy, set, budget, out } = options;
   const [planFile, ...morePlans] = [options.planArgument ?? [], options.plan ?? []].flat();
   if (morePlans.length > 0) throw new PlanError("faultline: give one plan, either as the argument or with --plan");
   if (set !== undefined && planFile === undefined) throw new PlanError("faultline: --set needs a plan to change");
@@ -84,12 +85,12 @@ async function readModes(options: Options, line: CommandLine<typeof OPTIONS>): P
   const loaded =
     planFile === undefined
       ? null
-      : await loadPlanFile(planFile, { ...plugins, runtime, set, target: options.targets?.[0] ?? null });
+      : await loadPlanFile(planFile, { ...plugins, runtime, proxy, set, target: options.targets?.[0] ?? null });
   const { plan, registry } = loaded ?? { plan: null, registry: plugins.registry };
   const targets = options.targets ?? (plan === null ? DEFAULT_TARGETS : [formatTarget(plan.target, registry.targets)]);
   for (const target of targets) readLaunchedTarget(target, registry.targets, "faultline: --target");
   const members = options.members ?? (plan === null ? DEFAULT_MEMBERS : [plan.members]);
-  const workload = plan === null ? defaultWorkloadIn(runtime) : workloadOf(plan, registry);
+  const workload = plan === null ? defaultWorkloadIn(runtime, proxy) : workloadOf(plan, registry);
   const planned = withinBudget({ targets, members, delaysMs, workload }, budget);
   const config: BenchmarkConfig =
     rate === undefined ? { ...planned, probe: workload.isPlanRate ? "warn" : "lower" } : atRate(planned, rate, 0);

@@ -35,7 +35,7 @@ import { type Command, type CommandLine, defineCommand } from "../shared/command
 import { CommandError } from "../shared/exit.ts";
 import { OPEN } from "../shared/open-page.ts";
 import { argument, option, repeatable, toggle, type Values } from "../shared/option.ts";
-import { LABEL, outOption, RUNTIME, SET, seedOption, timeBetween } from "../shared/options.ts";
+import { LABEL, outOption, PROXY, RUNTIME, SET, seedOption, timeBetween } from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf, registryOf } from "../shared/plugin-options.ts";
 import { enterPrivateNetwork } from "../shared/private-network.ts";
@@ -54,6 +54,7 @@ const OPTIONS = {
     "the plan that supplies the load. The built-in plan `costs` measures each kind of request separately",
   ).default("steady"),
   runtime: RUNTIME,
+  proxy: PROXY,
   set: SET,
   keepFaults: toggle(
     "keep the plan's latency and packet-loss faults that last for the whole measured phase (default: measure without faults)",
@@ -147,7 +148,7 @@ async function runCosts(request: CostComparisonRequest, options: Options, line: 
 /** The command without its `--limit`. Undefined unless B is surely worse, and commits or releases lead to it from A. */
 async function bisectCommand(
   { a, b, judged }: Comparison,
-  { plan }: Options,
+  { plan, proxy }: Options,
   line: Line,
   { environment, progress, interruption }: SeriesContext,
 ): Promise<string | undefined> {
@@ -160,7 +161,8 @@ async function bisectCommand(
   if (ends === null) return undefined;
   const { runtime, set, keepFaults, duration } = OPTIONS;
   const settings = line.words({ runtime, set, keepFaults, duration, ...PLUGIN_OPTIONS });
-  return commandText(["bisect", plan, "--good", ends.good, "--bad", ends.bad, ...settings]);
+  const path = proxy === undefined ? [] : ["--set", `proxy=${proxy}`];
+  return commandText(["bisect", plan, "--good", ends.good, "--bad", ends.bad, ...settings, ...path]);
 }
 
 async function enterNetworkFor(

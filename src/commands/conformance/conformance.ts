@@ -24,6 +24,7 @@ import {
   ACCESS_OPTIONS,
   membersOption,
   outOption,
+  PROXY,
   parsePrefix,
   RUNTIME,
   seedOption,
@@ -59,6 +60,7 @@ const OPTIONS = {
   list: toggle("list the selected rows with their tags, and run nothing"),
   members: membersOption("cluster size (default: 3, or the size that the target defines)"),
   runtime: RUNTIME,
+  proxy: PROXY,
   clientTls: CLIENT_TLS,
   prefix: option("<key>", "the prefix of the keys that the test writes", parsePrefix).default("/faultline/"),
   duration: option(

@@ -2,7 +2,9 @@
 
 import { InvalidArgumentError } from "commander";
 import { nodeCommand } from "../../base/node-options.ts";
+import { proxyProgram } from "../../harness/faults/network/proxy-program.ts";
 import { faultlineVersion } from "../../harness/host/package.ts";
+import { hasProxies } from "../../harness/model/proxies.ts";
 import type { Shard } from "../../harness/model/suite-run.ts";
 import { noSuchSuite } from "../../harness/plan/shipped.ts";
 import { randomSeed } from "../../harness/run/plan-file.ts";
@@ -24,7 +26,7 @@ import { type Command, type CommandLine, defineCommand, type Printout } from "..
 import { CommandError } from "../shared/exit.ts";
 import { OPEN } from "../shared/open-page.ts";
 import { argument, option, repeatable, toggle, type Values } from "../shared/option.ts";
-import { imposedRuntime, LABEL, longBudgetOption, outOption, seedOption } from "../shared/options.ts";
+import { imposedRuntime, LABEL, longBudgetOption, outOption, PROXY, seedOption } from "../shared/options.ts";
 import { outputOptions, publishResult, TRACKER_OPTIONS } from "../shared/outputs.ts";
 import { fanOutRuntime, fansOut, PARALLEL_OPTIONS } from "../shared/parallel-options.ts";
 import { PLUGIN_OPTIONS, registryOf } from "../shared/plugin-options.ts";
@@ -60,6 +62,7 @@ const OPTIONS = {
   ),
   thresholds: option("<file>", "add the thresholds in this file to the suite's thresholds"),
   known: repeatable("<file>", "add the known failures in this file to the suite's known failures; repeatable"),
+  proxy: PROXY,
   label: LABEL,
   out: outOption("directory for the suite run's folder and the suite's history"),
   new: toggle("start over instead of resuming an interrupted suite run"),
@@ -85,6 +88,8 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
   const shard = options.shard ?? UNSHARDED;
   const [isInPods, sharesNodes] = [fansOut(options), options.sharedNodes === true];
   if (sharesNodes && !isInPods) throw new CommandError("--shared-nodes needs --runtime kubernetes");
+  if (isInPods && options.proxy === "toxiproxy")
+    throw new CommandError("on Kubernetes only the embedded proxy is available: use --proxy embedded");
   if (options.only !== undefined && shard.of > 1)
     throw new CommandError("--only cannot be combined with --shard, because a partial run cannot be merged");
   const plugins = { registry: await registryOf(options), pluginArguments: line.words(PLUGIN_OPTIONS) };
@@ -100,6 +105,12 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
   const warnings = await warningsAtStart(share, { environment: process.env, isInPods, isInteractive });
   if (options.list) return suiteListing(share, warnings);
   if (suite.runtime === "docker") await requireEngine();
+  // Without Shopify's program, every run would fail in the same way.
+  else if (
+    suite.proxy !== undefined &&
+    suite.entries.some(({ plan }) => plan.runtime === "process" && hasProxies(plan))
+  )
+    proxyProgram(suite.proxy, process.env);
   const reportsDir = suite.only === undefined ? options.out : requireConfined(options.out, PARTIAL_FOLDER);
   const targets = suite.entries.map((entry) => entry.target).concat(suite.against ?? []);
   return await withSeriesContext("stopping the current run", async (plainContext) => {

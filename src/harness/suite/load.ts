@@ -63,6 +63,7 @@ export async function loadSuite(argument: string, options: LoadSuiteOptions, con
     ...parsed,
     label,
     runtime: options.runtime,
+    proxy: options.proxy,
     pluginArguments,
     access: options.access,
     ...(concessions.length > 0 && { concessions }),
@@ -139,9 +140,10 @@ async function planOn(target: string, request: PlanRequest, options: LoadSuiteOp
   const { registry, ...fitted } = await fitToTarget(target, request, options);
   const fit = await withPromisedFailover(fitted, target, request, options);
   const shipped = shippedFile(argument);
-  // Releases without fingerprints had no `--runtime` for suites, so their runs are no baseline for runs that use it.
+  // Releases without fingerprints had neither option for suites, so their runs are no baseline for runs that use one.
   const isRevised =
     options.runtime !== undefined ||
+    options.proxy !== undefined ||
     (shipped !== null && shipped === findPlan(argument) && isRevisedSinceRelease(shipped));
   const fingerprint = { ...fingerprintOf(fit.plan, registry), ...(isRevised && { isRevised }) };
   return { argument, registry, fit: { ...fit, target, fingerprint } };

@@ -1,4 +1,5 @@
 /** The model of a parsed suite: plans that each run on several targets, within a time budget. */
+import type { ProxyChoice } from "../model/plan.ts";
 import type { Acceptance, SuiteRun } from "../model/suite-run.ts";
 import type { Entry, ListedEntry } from "./entry.ts";
 
@@ -37,6 +38,8 @@ export interface Suite<Item = Entry> {
   readonly label: string | null;
   /** The runtime of all plans and self-checks, from `--runtime`. Default: each has its own. */
   readonly runtime?: "docker" | undefined;
+  /** The proxy of all plans and self-checks, from `--proxy`. Default: each has its own. */
+  readonly proxy?: ProxyChoice | undefined;
   /** `--plugin` and `--trust` as they were given; every run gets them. */
   readonly pluginArguments: readonly string[];
   /** Absent unless the command line has options for a running cluster. */

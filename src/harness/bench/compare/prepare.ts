@@ -2,7 +2,7 @@
 
 import { fitWarning } from "../../model/fit.ts";
 import type { Evidence } from "../../model/outcome.ts";
-import { isFileTarget, type Phase, type Plan, type Runtime, type Target } from "../../model/plan.ts";
+import { isFileTarget, type Phase, type Plan, type ProxyChoice, type Runtime, type Target } from "../../model/plan.ts";
 import { withTarget } from "../../plan/overrides.ts";
 import { RunError } from "../../run/error.ts";
 import { requireFitted } from "../../run/fit/load.ts";
@@ -36,6 +36,8 @@ export interface ComparisonSources {
   readonly safetyPlan: string;
   /** Overrides the runtime of both plans. */
   readonly runtime?: Runtime | undefined;
+  /** Overrides the proxy of both plans. */
+  readonly proxy?: ProxyChoice | undefined;
   readonly limit?: readonly string[];
   /** A file of thresholds. */
   readonly thresholds?: string;
@@ -51,12 +53,12 @@ type LoadedComparedPlan = ComparedPlan & Pick<CompareOptions, "registry">;
  * `PlanError` or `RunError`. `given` are the thresholds of `--thresholds`, which may be the plan's own.
  */
 export async function loadComparedPlan(
-  { plan: argument, runtime, set, keepFaults }: ComparisonSources,
+  { plan: argument, runtime, proxy, set, keepFaults }: ComparisonSources,
   common: LoadOptions,
   targets: readonly Target[] = [],
   given: readonly string[] = [],
 ): Promise<LoadedComparedPlan> {
-  const options = { ...common, runtime, set, text: await readPlanOnce(argument) };
+  const options = { ...common, runtime, proxy, set, text: await readPlanOnce(argument) };
   const purpose = keepFaults ? "delayed-comparison" : "comparison";
   const fitted = await requireFitted({ argument, options, targets, purpose }, async (fittedSet) => {
     const { plan, registry } = await loadPlanFile(argument, { ...options, set: fittedSet, target: { kind: "ts" } });
@@ -82,11 +84,11 @@ export async function loadComparedPlan(
  * rules out would otherwise be refused only after the capacity run.
  */
 async function loadSafetyPlan(
-  { safetyPlan: argument, runtime }: ComparisonSources,
+  { safetyPlan: argument, runtime, proxy }: ComparisonSources,
   common: LoadOptions,
   targets: readonly Target[],
 ): Promise<LoadedPlan & { readonly warnings: readonly Evidence[] }> {
-  const options = { ...common, runtime, text: await readPlanOnce(argument) };
+  const options = { ...common, runtime, proxy, text: await readPlanOnce(argument) };
   // The default plan may drop a fault that the store does not support, because the user did not ask for that fault.
   const purpose = argument === DEFAULT_SAFETY_PLAN ? "default-safety" : "run";
   const { loaded, changes } = await requireFitted({ argument, options, targets, purpose }, async (set) => {

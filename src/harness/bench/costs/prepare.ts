@@ -10,10 +10,11 @@ export async function prepareCosts(
   sources: ComparisonSources,
   common: LoadOptions,
 ): Promise<Pick<CostComparisonRequest, "plan" | "registry" | "costs" | "limits" | "explicitLimits"> | null> {
-  const { runtime, set } = sources;
+  const { runtime, proxy, set } = sources;
   const { plan, registry } = await loadPlanFile(sources.plan, {
     ...common,
     runtime,
+    proxy,
     set,
     target: { kind: "ts" },
     acceptsCosts: true,

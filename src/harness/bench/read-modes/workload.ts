@@ -1,7 +1,7 @@
 /** What the read-modes benchmark takes from a user's plan, and what it uses without one. */
 import { preloadMs } from "../../model/data-set.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
-import { isIdle, type KeySpace, type Phase, type Plan, type Runtime } from "../../model/plan.ts";
+import { isIdle, type KeySpace, type Phase, type Plan, type ProxyChoice, type Runtime } from "../../model/plan.ts";
 import type { Topology } from "../../model/topology.ts";
 import { effectiveSettings } from "../../plan/effective-settings.ts";
 import { planText } from "../../plan/plan.ts";
@@ -43,8 +43,8 @@ export const DEFAULT_WORKLOAD: Workload = {
   preloadMs: preloadMs(KEYS),
 };
 
-export function defaultWorkloadIn(runtime: Runtime | undefined): Workload {
-  return { ...DEFAULT_WORKLOAD, settings: { ...DEFAULT_WORKLOAD.settings, runtime } };
+export function defaultWorkloadIn(runtime: Runtime | undefined, proxy?: ProxyChoice): Workload {
+  return { ...DEFAULT_WORKLOAD, settings: { ...DEFAULT_WORKLOAD.settings, runtime, proxy } };
 }
 
 /** Without writes no data ages, and without reads there is nothing to compare. */

@@ -13,7 +13,14 @@ import { whyNoUpgrade } from "../../faults/members/upgrades.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { isSystemError } from "../../model/exit.ts";
 import { type Failure, failureText } from "../../model/failure.ts";
-import { isFileTarget, type LaunchedTarget, loadDurationMs, type Plan, type Runtime } from "../../model/plan.ts";
+import {
+  isFileTarget,
+  type LaunchedTarget,
+  loadDurationMs,
+  type Plan,
+  type ProxyChoice,
+  type Runtime,
+} from "../../model/plan.ts";
 import { withProxies } from "../../model/proxies.ts";
 import { planText } from "../../plan/plan.ts";
 import { sharedPlan } from "../../plan/secrets.ts";
@@ -72,6 +79,8 @@ export interface HuntRequest {
   readonly base?: Plan | undefined;
   /** Where the members run if there is no `base`, which has its own runtime. Default: as processes. */
   readonly runtime?: Runtime | undefined;
+  /** The proxy, if there is no `base`. Default: auto. */
+  readonly proxy?: ProxyChoice | undefined;
   /** What the earlier hunts found that this one continues. Default: nothing. */
   readonly findings?: StoredFindings | undefined;
   /** Gets `findings` with this hunt's runs added, after each run. */
@@ -113,11 +122,11 @@ export function savedPlanFile(reportsDir: string, { name }: Plan): string {
  * hunt's runtime, proxy or applications.
  */
 export function typicalPlans(request: HuntRequest, registry: Registry): readonly LoadedPlan[] {
-  const { target, upgrade, base, runtime = "process", drawsBlackholes = false } = request;
+  const { target, upgrade, base, drawsBlackholes = false } = request;
   const fault = { kind: CUT_CLIENTS.name, member: "n1", as: "blackhole" };
   const faults = drawsBlackholes ? [{ name: "blackhole", fault, phase: FAULT_PHASE, atMs: 0, durationMs: 0 }] : [];
   const plans = [target, ...(upgrade === undefined ? [] : [upgrade.target])].map((one) => {
-    const start = base ?? emptyPlan(one, runtime, registry);
+    const start = base ?? emptyPlan(one, request, registry);
     return { plan: withProxies({ ...start, target: one, faults }), registry };
   });
   if (networkNeedOf(plans) !== null) for (const loaded of plans) refuseImpossible({ ...loaded, withoutLoad: true });
@@ -139,7 +148,7 @@ export async function huntTarget(
   context.progress.log(`running random plans on ${targetText}, from seed ${seed}`);
   for (const note of space.notes) context.progress.log(note);
   const series = new Series(context, { budgetMs, firstSeed: seed, seedStep, lanesMax: request.jobs ?? 1 });
-  const start = request.base ?? emptyPlan(request.target, request.runtime ?? "process", registry);
+  const start = request.base ?? emptyPlan(request.target, request, registry);
   const trials = new TrialRunner(series, { ...options, plainPlan: plainPlan(start, registry) });
   const { baseline, traffic } = await runBaseline(request, trials);
   const failedBaseline = baseline?.failures.some(isOfVerify) ? baseline.plan : undefined;
@@ -279,7 +288,7 @@ async function resolveSearchSpace(
     throw new RunError("--upgrade-to: a hunt cannot upgrade a target file; run the plan upgrade", "usage");
   if (base !== undefined) refuseImpossible({ plan: { ...base, faults: [] }, registry, withoutLoad: true });
   for (const one of upgrade === undefined ? [target] : [target, upgrade.target])
-    refuseImpossible({ plan: emptyPlan(one, runtime, registry), registry, withoutLoad: true });
+    refuseImpossible({ plan: emptyPlan(one, base ?? request, registry), registry, withoutLoad: true });
   const initial = isFileTarget(target) ? describeTarget(target, registry.targets) : await find(target);
   const other = upgrade === undefined ? undefined : { target: upgrade.text, build: await find(upgrade.target) };
   const whyNot = other === undefined ? null : whyNoUpgrade(initial, other.build, { rollback: false });
@@ -296,6 +305,7 @@ async function resolveSearchSpace(
     builds,
     base,
     runtime: request.runtime,
+    proxy: request.proxy,
     other,
     includeKnownBugs,
     drawsBlackholes,

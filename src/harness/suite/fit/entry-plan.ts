@@ -6,6 +6,7 @@ import type { Registry } from "../../registry.ts";
 import { EMPTY_PLAN } from "../../reproduce/hunt/generate/search-space.ts";
 import { type LoadedPlan, loadPlanFile, loadPlanText, type PlanFileOptions } from "../../run/plan-file.ts";
 import { comparesPrevious, type EntrySpec } from "../entry.ts";
+import { settingsUnder } from "../kinds/arguments.ts";
 import { entryKind, needsPrevious } from "../kinds/catalogue.ts";
 import type { Suite } from "../suite.ts";
 
@@ -20,15 +21,15 @@ export type PlanRequest = EntrySpec &
   };
 
 /** The command-line options that affect how an entry's plan is loaded. */
-export interface EntryOptions extends Pick<PlanFileOptions, "trust">, Pick<Suite, "runtime" | "access"> {
+export interface EntryOptions extends Pick<PlanFileOptions, "trust">, Pick<Suite, "runtime" | "proxy" | "access"> {
   readonly registry: Registry;
   readonly target?: readonly string[];
   readonly against?: string;
   /** Whether `against` is only a placeholder, so that upgrades cannot be checked against it. Default: false. */
   readonly isAgainstUnknown?: boolean;
   /**
-   * Whether a plan that cannot run makes the whole suite invalid, as it always does with `runtime`. Default: false,
-   * which refuses only that plan's run. A shard or a short budget may never reach that run.
+   * Whether a plan that cannot run makes the whole suite invalid, as it always does with `runtime` or `proxy`.
+   * Default: false, which refuses only that plan's run. A shard or a short budget may never reach that run.
    */
   readonly refusesImpossible?: boolean;
   /** Whether the suite is only validated, so that a remote cluster needs no confirmation. Default: false. */
@@ -65,9 +66,10 @@ export function planOptions(target: string, request: PlanRequest, options: Entry
     target: startsOnPrevious && against !== null && options.isAgainstUnknown !== true ? against : target,
     upgradeTo: startsOnPrevious && target,
     runtime: options.runtime,
+    proxy: options.proxy,
     acceptsCosts: kind === "compare",
     seed: 0,
-    set,
+    set: settingsUnder(options, set),
     scale: scaleOf(scale),
   };
 }

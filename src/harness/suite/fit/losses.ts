@@ -78,7 +78,7 @@ async function withoutRuledOutSettings(
   options: EntryOptions,
 ): Promise<LoadedFit> {
   const onReference = async (set: readonly string[]): Promise<LoadedPlan | null> => {
-    const anywhere = { ...options, runtime: undefined };
+    const anywhere = { ...options, runtime: undefined, proxy: undefined };
     const alone = { ...request, set, against: REFERENCE };
     const loaded = await orRefusal(loadEntryPlan(REFERENCE, alone, anywhere, whyImpossible));
     return loaded instanceof Error ? null : loaded;
@@ -194,8 +194,8 @@ async function unlessUnsupported(
   options: EntryOptions,
   refusal: Error | null,
 ): Promise<LoadedFit> {
-  const { runtime, refusesImpossible = false } = options;
-  const whyRefused = refusesImpossible || runtime !== undefined ? whyImpossible : whyOutsideProfile;
+  const { runtime, proxy, refusesImpossible = false } = options;
+  const whyRefused = refusesImpossible || (runtime ?? proxy) !== undefined ? whyImpossible : whyOutsideProfile;
   const maySkip = skipsIfUnsupported(request);
   const whyInvalid = (loaded: LoadedPlan): string | null => whyRefused(maySkip ? withoutFaults(loaded) : loaded);
   const loaded = await loadEntryPlan(target, request, options, whyInvalid).catch((error: Error) => {

@@ -1,5 +1,6 @@
 /** The arguments that the commands of several kinds of entry share. */
 import { refersToBaseline } from "../../metrics/thresholds.ts";
+import { isSet } from "../../plan/settings.ts";
 import type { EntrySpec } from "../entry.ts";
 import type { PlannedRun, RunOptions } from "./kind.ts";
 
@@ -7,8 +8,9 @@ import type { PlannedRun, RunOptions } from "./kind.ts";
 export function planArguments(spec: EntrySpec, run: PlannedRun, own: readonly string[] = []): readonly string[] {
   return [
     ...runtimeArguments(run),
+    ...proxyArguments(run),
     ...Object.entries(spec.scale).flatMap(([name, value]) => [`--${name}`, String(value)]),
-    ...spec.set.flatMap((text) => ["--set", text]),
+    ...settingsUnder(run, spec.set).flatMap((text) => ["--set", text]),
     ...spec.thresholds.flatMap((text) => (run.isPrevious || refersToBaseline(text) ? [] : ["--threshold", text])),
     ...own,
     ...run.pluginArguments,
@@ -18,6 +20,15 @@ export function planArguments(spec: EntrySpec, run: PlannedRun, own: readonly st
 
 export function runtimeArguments({ runtime }: Pick<RunOptions, "runtime">): readonly string[] {
   return runtime === undefined ? [] : ["--runtime", runtime];
+}
+
+export function proxyArguments({ proxy }: Pick<RunOptions, "proxy">): readonly string[] {
+  return proxy === undefined ? [] : ["--proxy", proxy];
+}
+
+/** An entry's settings without the one that the suite's `--proxy` replaces, which a run would refuse beside it. */
+export function settingsUnder({ proxy }: Pick<RunOptions, "proxy">, set: readonly string[]): readonly string[] {
+  return proxy === undefined ? set : set.filter((text) => !isSet([text], "proxy"));
 }
 
 /** The label names the build under test, so a run of the previous build has none. */

@@ -23,7 +23,7 @@ import {
 } from "../entry.ts";
 import { limitErrors } from "../file/limits.ts";
 import { knownCostEvidence } from "../result/known-costs.ts";
-import { labelArguments, planArguments, runtimeArguments } from "./arguments.ts";
+import { labelArguments, planArguments, runtimeArguments, settingsUnder } from "./arguments.ts";
 import { comparisonRecord } from "./comparison-record.ts";
 import { briefCostAttempt } from "./cost-attempt.ts";
 import type { EndedRun, EntryKind, Path, RunOptions } from "./kind.ts";
@@ -80,7 +80,8 @@ export function bisectArguments(spec: ComparisonSpec, { good, bad }: BisectEnds,
   return [
     ...["bisect", spec.argument, "--good", good, "--bad", bad],
     ...runtimeArguments(suite),
-    ...spec.set.flatMap((text) => ["--set", text]),
+    ...settingsUnder(suite, spec.set).flatMap((text) => ["--set", text]),
+    ...(suite.proxy === undefined ? [] : ["--set", `proxy=${suite.proxy}`]),
     ...(spec.keepFaults ? ["--keep-faults"] : []),
     ...suite.pluginArguments,
   ];

@@ -14,7 +14,7 @@ import { notOneOf } from "../file/known-errors.ts";
 import { withKnownDifferences } from "../result/known-differences.ts";
 import type { ConformanceReport } from "../run/child.ts";
 import type { KnownFailure } from "../suite.ts";
-import { runtimeArguments } from "./arguments.ts";
+import { proxyArguments, runtimeArguments } from "./arguments.ts";
 import type { EntryKind, Path } from "./kind.ts";
 
 /** Launches, the quick rows, and waiting for leases and elections. */
@@ -63,6 +63,7 @@ export const CONFORMANCE: EntryKind<ConformanceSpec> = {
     ...(conformance?.differential ? ["--differential", "--seed", String(DIFFERENTIAL_SEED)] : []),
     ...(conformance?.differential && conformance.drawnSeed ? ["--extra-seed", String(run.seed)] : []),
     ...runtimeArguments(run),
+    ...proxyArguments(run),
     // `faultline conformance` reads no plan, so it needs no --trust.
     ...run.pluginArguments.filter((word) => word !== "--trust"),
   ],

@@ -81,7 +81,7 @@ export interface BuildFacts {
 }
 
 /** What a suite passes on to its runs. */
-export type RunOptions = Pick<Suite, "against" | "label" | "runtime" | "pluginArguments">;
+export type RunOptions = Pick<Suite, "against" | "label" | "runtime" | "proxy" | "pluginArguments">;
 
 export interface PlannedRun extends RunOptions {
   /** The entry's target or, with `isPrevious`, the previous build. */

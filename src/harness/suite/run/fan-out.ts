@@ -213,7 +213,12 @@ class SuiteShard {
     ];
     const args = argumentsOf(
       { ...job, entry: { ...job.entry, argument: portablePath(entry.argument) }, target: portableTarget(job.target) },
-      { against: suite.against && portableTarget(suite.against), label: suite.label, pluginArguments },
+      {
+        against: suite.against && portableTarget(suite.against),
+        label: suite.label,
+        proxy: suite.proxy,
+        pluginArguments,
+      },
       seed,
     );
     const ended = job.ended.slice(-EARLIER_RUNS_SENT);

@@ -4,7 +4,7 @@ import { Prng } from "../../../../base/prng.ts";
 import type { ClusterBuilds } from "../../../cluster/cluster.ts";
 import { etcdBuildsOf } from "../../../diagnosis/match.ts";
 import { randomSettings } from "../../../faults/random-settings.ts";
-import type { Plan, Runtime, Target } from "../../../model/plan.ts";
+import type { Plan, ProxyChoice, Runtime, Target } from "../../../model/plan.ts";
 import { parsePlan, planText } from "../../../plan/plan.ts";
 import type { SeenTraffic } from "../../../plan/ranges.ts";
 import { formatTarget } from "../../../plan/target.ts";
@@ -23,6 +23,8 @@ export interface SearchSpaceOptions {
   readonly base?: Plan | undefined;
   /** Where the members run if there is no `base`, which has its own runtime. Default: as processes. */
   readonly runtime?: Runtime | undefined;
+  /** The proxy, if there is no `base`. Default: auto. */
+  readonly proxy?: ProxyChoice | undefined;
   /** The traffic of its applications, by name. Default: unknown. */
   readonly traffic?: ReadonlyMap<string, SeenTraffic> | undefined;
   /** How many plans the hunt has drawn before this one. Default: many. */
@@ -60,13 +62,17 @@ export const EMPTY_PLAN =
 /** The keys of a base plan that describe its own run. */
 const REDRAWN = ["name", "description", "seed", "target", "plugins", "phases", "faults", "checks", "thresholds"];
 
-export function emptyPlan(target: Target, runtime: Runtime, registry: Registry): Plan {
+export function emptyPlan(
+  target: Target,
+  { runtime = "process", proxy = "auto" }: Pick<SearchSpaceOptions, "runtime" | "proxy">,
+  registry: Registry,
+): Plan {
   const retarget = (): string => formatTarget(target, registry.targets);
-  return { ...parsePlan(EMPTY_PLAN, "hunt", () => 0, registry, { retarget }), runtime };
+  return { ...parsePlan(EMPTY_PLAN, "hunt", () => 0, registry, { retarget }), runtime, proxy };
 }
 
 export function searchSpaceOf(options: SearchSpaceOptions): SearchSpace {
-  const { registry, target, builds, base, runtime, other, includeKnownBugs = false } = options;
+  const { registry, target, builds, base, runtime, proxy, other, includeKnownBugs = false } = options;
   const notes: string[] = [];
   const isUsable = (what: string) => (kind: SearchSpace["faults" | "workloads"][number]) => {
     if (kind.ranges?.weight === 0) return false;
@@ -78,7 +84,7 @@ export function searchSpaceOf(options: SearchSpaceOptions): SearchSpace {
       return false;
     }
   };
-  const placement = runtime === undefined ? {} : { runtime };
+  const placement = { ...(runtime !== undefined && { runtime }), ...(proxy !== undefined && { proxy }) };
   const written = base === undefined ? placement : { ...parse(planText(base, registry)), members: base.members };
   const onApps = registry.faults.flatMap((kind) =>
     base?.apps && kind.appRanges ? { ...kind, ranges: kind.appRanges } : [],
@@ -95,7 +101,7 @@ export function searchSpaceOf(options: SearchSpaceOptions): SearchSpace {
     notes.push("the triggers of this version's known bugs are left out; --include-known-bugs uses them");
   return {
     ...options,
-    template: base ?? emptyPlan(target, runtime ?? "process", registry),
+    template: base ?? emptyPlan(target, options, registry),
     overrides: Object.fromEntries(Object.entries(written).filter(([key]) => !REDRAWN.includes(key))),
     avoided: known.filter((issue) => !(drawsBugs && isBug(issue))),
     rare: includeKnownBugs ? [] : known.filter((issue) => drawsBugs && isBug(issue)),
