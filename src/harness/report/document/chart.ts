@@ -7,6 +7,8 @@ export interface Chart {
   readonly caption: string;
   /** A mark's `description`, or else its encoded fields, becomes its tooltip. */
   readonly spec: TopLevelSpec;
+  /** The same chart for a phone. Default: a phone scrolls the other one. */
+  readonly narrowSpec?: TopLevelSpec;
 }
 
 /** Text and axes inherit the page's colour, so that one SVG works in both the light and the dark theme. */
@@ -39,10 +41,11 @@ const WIDTH_MIN = 640;
 const ZOOM_MAX = 1.25;
 
 /** The chart as a figure. It needs no script: the browser shows the `<title>` of a mark as its tooltip. */
-export async function chartFigure({ title, caption, spec }: Chart): Promise<Html> {
+export async function chartFigure({ title, caption, spec, narrowSpec }: Chart): Promise<Html> {
   const svg = await svgOf(spec);
   const widthMax = Math.max(WIDTH_MIN, Math.round(ZOOM_MAX * Number(/ width="([\d.]+)"/.exec(svg)?.[1])));
-  return html`<figure><h3>${title}</h3><figcaption>${caption}</figcaption><div class="chart" style="max-width:${widthMax}px">${raw(svg)}</div></figure>
+  const narrow = narrowSpec && html`<div class="chart narrow">${raw(await svgOf(narrowSpec))}</div>`;
+  return html`<figure><h3>${title}</h3><figcaption>${caption}</figcaption><div class="chart" style="max-width:${widthMax}px">${raw(svg)}</div>${narrow ?? null}</figure>
 `;
 }
 

@@ -1,6 +1,6 @@
 /** The frame of a report with plots: a header, a table of contents and sections, in one self-contained page. */
 
-import { plotScript } from "../plot/script.ts";
+import { foldScript, plotScript } from "../plot/script.ts";
 import { PLOT_STYLE } from "../plot/style.ts";
 import { htmlDocument } from "./document.ts";
 import { type Html, html } from "./html.ts";
@@ -35,7 +35,8 @@ export function reportPage({ title, header, sections, style = "" }: Report): str
 <nav class="contents" aria-label="Contents">${shown.map(({ id, title }) => html`<a href="#${id}">${title}</a> `)}</nav>
 <main>
 ${shown.map(sectionHtml)}</main>`;
-  const script = body.markup.includes('data-plots="') ? plotScript() : null;
+  const withoutPlots = shown.some(({ folded }) => folded) ? foldScript : () => null;
+  const script = body.markup.includes('data-plots="') ? plotScript() : withoutPlots();
   return htmlDocument({ title, style: STYLE + PLOT_STYLE + style, body, script });
 }
 

@@ -20,8 +20,12 @@ import { dataTable, factTable } from "./table.ts";
 
 const CLASSES = { good: "better", bad: "worse", warning: "doubtful", soft: "soft" } as const;
 
+type LinkedStep = NextStep & { readonly link?: Html };
+
 const STYLE = `
 h2 { overflow-wrap: anywhere; } .facts td:first-child { width: 30%; }
+.chart.narrow { display: none; } .chart.narrow svg { min-width: 0; max-width: 420px; }
+@media screen and (max-width: 820px) { .chart.narrow { display: block; } .chart:has(+ .narrow) { display: none; } }
 `;
 
 export async function resultPage(result: ResultDocument): Promise<string> {
@@ -39,17 +43,30 @@ export async function resultPage(result: ResultDocument): Promise<string> {
   // Without a proof of the document, the head lists the reasons, and no picture stands for those.
   const source = own === undefined || document.proof === undefined ? document : { ...document, proof: [] };
   const figure = own === undefined ? null : await blocksHtml(own.blocks);
-  const header = html`${headHtml(source, figure)}${sections.flatMap((section) => (section.title === undefined ? section.body : []))}`;
+  const next = (document.next ?? []).map((step) => linkedStep(step, sections));
+  const header = html`${headHtml(document.next === undefined ? source : { ...source, next }, figure)}${sections.flatMap((section) => (section.title === undefined ? section.body : []))}`;
   const details = { title: "Details", body: detailsHtml(document) };
   const repeat = { title: "Repeat", body: command === undefined ? null : html`<pre class="command">${command}</pre>` };
   return reportPage({
     title: `${head.status}: ${name}`,
     header,
     sections: [...sections, details, repeat].flatMap(({ title, ...section }, i) =>
-      title === undefined ? [] : { id: `section-${i}`, title, ...section },
+      title === undefined ? [] : { id: sectionId(i), title, ...section },
     ),
     style: STYLE + style,
   });
+}
+
+function sectionId(index: number): string {
+  return `section-${index}`;
+}
+
+/** A step that leads to one of the page's own `sections` gets a link to it, instead of sending the reader here. */
+function linkedStep(step: NextStep, sections: readonly { readonly title: string | undefined }[]): LinkedStep {
+  const { onPage } = step;
+  const index = sections.findIndex(({ title }) => title === onPage?.section);
+  if (onPage === undefined || index < 0) return step;
+  return { text: onPage.text, link: html` <a href="#${sectionId(index)}">${onPage.section}</a>, below.` };
 }
 
 /** The head with the page's `<h1>`. `figure` follows the proof, for what only a page can show. */
@@ -67,9 +84,9 @@ ${isPass ? null : cautions}${next.map(stepHtml)}`;
 }
 
 /** The step with the index 0 begins with "Next". */
-export function stepHtml({ text, command }: NextStep, index: number): Html {
+export function stepHtml({ text, command, link }: LinkedStep, index: number): Html {
   const parts = splitAtCode(text).map((part, i) => (i % 2 === 0 ? html`${part}` : html`<code>${part}</code>`));
-  return html`<p class="next">${index === 0 ? html`<b>Next:</b> ` : null}${parts}</p>${command === undefined ? null : html`<pre class="command">${command}</pre>`}`;
+  return html`<p class="next">${index === 0 ? html`<b>Next:</b> ` : null}${parts}${link ?? null}</p>${command === undefined ? null : html`<pre class="command">${command}</pre>`}`;
 }
 
 /** The reasons and warnings that did not fit into the head, and the notes. */

@@ -96,6 +96,8 @@ export interface NextStep {
   readonly text: string;
   /** A command to paste, which is shown below the sentence. */
   readonly command?: string;
+  /** What a page that has the section with this title says instead. A link to the section follows `text`. */
+  readonly onPage?: { readonly text: string; readonly section: string };
   /** The terminal leaves the step out under `--verbose`. */
   readonly verbose?: false;
 }

@@ -12,6 +12,11 @@ export function packed(value: object): string {
   return gzipSync(JSON.stringify(redact(value)), { level: 9 }).toString("base64");
 }
 
+/** The script of a page without plots, which opens a collapsed section when a link leads to it. */
+export function foldScript(): string {
+  return plotScript(new URL("./browser/without-plots.js", import.meta.url));
+}
+
 /**
  * The script that makes plots interactive, or one whose `entry` module imports it. The modules may use only named
  * imports and exported declarations.

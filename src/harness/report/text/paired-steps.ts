@@ -85,7 +85,11 @@ export function causeStep(
     return { text: `${goal}${why}:`, command: shellLine(bisect, ["--limit", limit]) };
   }
   const section = splitCostMetric(change.metric) === null ? DIAGNOSIS_TITLES.server : DIAGNOSIS_TITLES.profile;
-  if (isProfiled) return { text: `Look for the cause under "${section}" in the HTML report.` };
+  if (isProfiled)
+    return {
+      text: `Look for the cause under "${section}" in the comparison's HTML report.`,
+      onPage: { text: "Look for the cause under", section },
+    };
   return {
     text: `${goal}: run \`faultline bisect\` on the commits of both builds, with \`--limit ${shellWord(limit)}\`.`,
   };

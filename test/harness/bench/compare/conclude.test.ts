@@ -11,6 +11,7 @@ import type { Threshold, ThresholdResult } from "../../../../src/harness/model/t
 import { sectionsMarkdown } from "../../../../src/harness/report/document/markdown.ts";
 import { metricWords } from "../../../../src/harness/report/text/metric-change.ts";
 import { slowTest } from "../../../support/effort.ts";
+import { foldScript } from "../../../../src/harness/report/plot/script.ts";
 import { comparisonOf, comparisonPage, pairsWith } from "./comparisons.ts";
 import { CAPACITY, CPU, findingsOf, MEMORY, P50, P99, PUT_P50, pairOf, WATCH_P50 } from "./simulated.ts";
 
@@ -180,7 +181,7 @@ test("every output shows the outcome and the builds, and escapes user text", asy
   const page = await comparisonPage(slower);
   assert.match(page, /<header><span class="badge invalid">FAIL<\/span>/);
   assert.match(page, /<title>pair 10: \+11\.0 %<.*<title>median \+10\.0 %</);
-  assert.ok(!/<old>|<rc1>|<script/.test(page), "user text is escaped");
+  assert.ok(!/<old>|<rc1>|<script/.test(page.replace(`<script>${foldScript()}</script>`, "")), "user text is escaped");
   assert.ok(!page.includes("NaN") && !page.includes("undefined"));
   assert.match(await comparisonPage(comparisonOf(findingsOf([]))), /Performance was not compared/);
 });

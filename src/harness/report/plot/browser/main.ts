@@ -3,6 +3,7 @@
  * tsconfig.json, so that only browser code sees the DOM's types.
  */
 import type { PlotData } from "../model.ts";
+import { openFoldsOnDemand } from "./folds.ts";
 import { LivePlot } from "./live-plot.ts";
 import { Tooltip } from "./tooltip.ts";
 import { Zoom, type ZoomAction } from "./zoom.ts";
@@ -33,15 +34,5 @@ async function start(): Promise<void> {
   document.documentElement.classList.add("scripted");
 }
 
-/** Expands the collapsed section that a link leads to. */
-function reveal(link: string): void {
-  const target = link.startsWith("#") ? document.getElementById(link.slice(1)) : null;
-  target?.closest("details")?.setAttribute("open", "");
-}
-
-reveal(location.hash);
-addEventListener("click", ({ target }) => reveal((target as Element).closest("a")?.getAttribute("href") ?? ""));
-addEventListener("beforeprint", () => {
-  for (const details of document.querySelectorAll("section > details")) details.setAttribute("open", "");
-});
+openFoldsOnDemand();
 start().catch(console.error);
