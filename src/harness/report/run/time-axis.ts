@@ -81,6 +81,24 @@ export function faultBands(events: readonly RunEvent[], endNs: number): readonly
   });
 }
 
+/**
+ * Like `faultBands`, but each covers only the time in which its fault was completely in place. Beside single requests,
+ * a band that included the injection or the heal would show an isolated member that reaches its peers.
+ */
+export function placedBands(events: readonly RunEvent[], endNs: number): readonly Band[] {
+  const injections = events.filter((event) => event.kind === "fault-injected");
+  const healsBeganNs = new Map(
+    events.flatMap((event) =>
+      event.kind === "fault-healed" ? [[`${event.fault} ${Math.round(event.atNs)}`, event.sinceNs] as const] : [],
+    ),
+  );
+  return faultBands(events, endNs).map((band, i) => {
+    const { fault, placedNs = band.from } = injections[i] as (typeof injections)[number];
+    const to = Math.round(healsBeganNs.get(`${fault} ${band.to}`) ?? band.to);
+    return { ...band, from: Math.min(Math.round(placedNs), to), to };
+  });
+}
+
 export function relistBands(events: readonly RunEvent[], runNs: number): readonly Band[] {
   return relistSpans(events, runNs).map(({ startNs, endNs }) => ({ from: startNs, to: endNs, label: RELIST }));
 }

@@ -19,7 +19,7 @@ import type { Section } from "../../document/frame.ts";
 import { type Html, html } from "../../document/html.ts";
 import { wallClockText } from "../../plot/scale.ts";
 import type { Answer } from "../first-screen.ts";
-import { epochOf, faultBands, leaderMarks } from "../time-axis.ts";
+import { epochOf, leaderMarks, placedBands } from "../time-axis.ts";
 import { followingOptions } from "../verdict-head.ts";
 import { counterexampleFigure, REASON_MAX_CHARACTERS } from "./counterexample.ts";
 import type { IncidentDetails, Incidents } from "./details.ts";
@@ -131,7 +131,7 @@ function proofOf(run: IncidentContext, entry: Entry, share: number): Html {
   const lastLines = logged?.lines ?? entry.lastLines ?? [];
   const hint = finding.deviation === undefined ? null : html`<p>${deviationHint(finding.deviation)}</p>`;
   const around = {
-    bands: faultBands(run.events, run.samples.durationNs),
+    bands: placedBands(run.events, run.samples.durationNs),
     marks: leaderMarks(run.events),
     epochMs: epochOf(run.samples),
   };
