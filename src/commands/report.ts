@@ -56,8 +56,8 @@ async function writePage(folder: string, second: string | undefined): Promise<st
   }
   for (const run of [folder, ...(second === undefined ? [] : [second])]) await requireFinishedRun(run);
   if (second === undefined) {
-    const { writeReport } = await import("../harness/report/run/write.ts");
-    return await writeReport(folder);
+    const { writeRunReport } = await import("../harness/run/report.ts");
+    return await writeRunReport(folder);
   }
   const { writePair } = await import("../harness/report/pair/write.ts");
   return writePair(folder, second);

@@ -37,7 +37,7 @@ export interface RunOptions extends LoadLimits {
    * Skip the HTML report if the run passes. Writing it takes as long as everything else after the load. Default: false.
    */
   readonly noPageOfPass?: boolean;
-  /** Skip the HTML report whatever the outcome; `writeReport` can write it later. Default: false. */
+  /** Skip the HTML report whatever the outcome; `writeRunReport` can write it later. Default: false. */
   readonly noPage?: boolean;
   /**
    * For a run that only asks whether the plan fails. The disk's latency is not measured, the recovery probe is brief,

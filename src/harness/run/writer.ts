@@ -114,8 +114,8 @@ export class RunWriter {
   }
 
   async #writeReport(leases: LeaseEvidence | null): Promise<string> {
-    const { writeReport } = await import("../report/run/write.ts");
-    const path = await writeReport(this.folder, leases);
+    const { writeRunReport } = await import("./report.ts");
+    const path = await writeRunReport(this.folder, leases);
     await writePack(this.folder, (text) => this.#options.progress.log(text));
     return path;
   }

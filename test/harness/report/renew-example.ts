@@ -11,8 +11,8 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { writeReport } from "../../../src/harness/report/run/write.ts";
 import { checkRunFolder } from "../../../src/harness/run/layouts.ts";
+import { writeRunReport } from "../../../src/harness/run/report.ts";
 import { readVerdict, writeVerdict } from "../../../src/harness/stored/run-files.ts";
 import { chromiumPath, Page } from "../../support/chromium.ts";
 import "../../support/no-downloads.ts";
@@ -28,7 +28,7 @@ export async function renew(folder: string): Promise<void> {
   const verdict = await checkRunFolder(folder, BUILT_IN);
   const checks = verdict.checks.map((check) => ({ ...check, tookMs: before.get(check.check) ?? check.tookMs }));
   writeVerdict(folder, { ...verdict, checks });
-  await writeReport(folder);
+  await writeRunReport(folder);
 }
 
 /** Saves a picture for the README: the part of a report from the element `first` to the element `last`. */
@@ -38,7 +38,7 @@ async function takeScreenshot(report: string, picture: string, first: string, la
   const page = new Page(browser);
   try {
     await page.open(pathToFileURL(report).href, { width: 1100, height: 900, dark: false });
-    await page.until("document.scripts.length === 0 || document.documentElement.classList.contains('scripted')");
+    await page.until("document.querySelector('[data-plots]') === null || document.documentElement.classList.contains('scripted')");
     await page.evaluate("document.documentElement.style.scrollbarWidth = 'none'");
     await page.evaluate("document.querySelector('nav')?.style.setProperty('position', 'static')");
     await page.evaluate("document.querySelector('.surroundings')?.setAttribute('open', '')");
@@ -55,7 +55,7 @@ if (process.argv[1] === import.meta.filename) {
   });
   if (values.counterexample !== undefined)
     await takeScreenshot(
-      await writeReport(values.counterexample),
+      await writeRunReport(values.counterexample),
       "docs/counterexample.webp",
       "#incident-1",
       "#incident-1 :is(.surroundings, .proof:not(:has(+ .surroundings)))",

@@ -8,10 +8,10 @@ import { statusOf } from "../../model/outcome.ts";
 import { isExternal } from "../../model/plan.ts";
 import { onSamePath } from "../../model/proxies.ts";
 import type { ResultDocument } from "../../report/document/result.ts";
-import { writeReport } from "../../report/run/write.ts";
 import { writtenBytesOf } from "../../run/external/written-bytes.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { writePack } from "../../run/pack/file.ts";
+import { writeRunReport } from "../../run/report.ts";
 import { saveResult } from "../../run/series/save-result.ts";
 import type { SeriesContext } from "../../run/series/series.ts";
 import { runPlan } from "../../run-plan.ts";
@@ -103,7 +103,7 @@ export async function benchmarkCapacity(
     json: ["capacity.json", result],
     linked: async () => {
       for (const name of kept) {
-        await writeReport(join(folder, name));
+        await writeRunReport(join(folder, name));
         await writePack(join(folder, name), (text) => context.progress.log(text));
       }
     },

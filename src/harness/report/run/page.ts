@@ -28,6 +28,7 @@ import { limitDrawer } from "./limit-lines.ts";
 import { conditionsTable, episodesTable, overview, readModes, tileRow } from "./overview.ts";
 import { faultPanels, PANEL_STYLE } from "./panels/panels.ts";
 import { periodsOf } from "./periods.ts";
+import { type Repeat, repeatSection } from "./repeat.ts";
 import { errorRatePlots, memberPlots, requestPlots, watchPlots } from "./request-plots.ts";
 import { roundTrips } from "./round-trips.ts";
 import { RUN_STYLE } from "./run-style.ts";
@@ -55,7 +56,7 @@ interface RunFiles extends StoredRun, OptionalServer {
 }
 
 /** The report as one self-contained page. It shows what happened and what decided the outcome, and folds the rest. */
-export function page(run: RunFiles): string {
+export function page(run: RunFiles, repeat?: Repeat): string {
   const { plan, samples, scope, verdict, leases, incidents } = run;
   const axis = timeAxis(run);
   const timeline = timelinePlot(run);
@@ -129,12 +130,12 @@ export function page(run: RunFiles): string {
     fold("profiles", "CPU profiles", "the top functions of each phase", profilesSection(run.profiles)),
     fold("intervals", "Metrics", "by interval and request type", intervals),
     fold("events", "Events", "in order, with wall-clock times", events(run.events, axis)),
-    fold("environment", "Environment", "build, host, plan, and how to repeat the run", environment(plan, samples)),
+    fold("environment", "Environment", "build, host, command and settings", environment(plan, samples)),
   ];
   return reportPage({
     title: `${run.isRunning ? "Running" : verdict.outcome.status}: ${samples.run}`,
     header,
-    sections: [...shown, ...folded],
+    sections: [repeatSection(repeat), ...shown, ...folded],
     style: styleOf(incidents, timeline.lanes),
   });
 }

@@ -189,6 +189,6 @@ export function environment(plan: Plan, samples: Samples): Html {
     ["seed", String(plan.seed)],
   ];
   return html`${factTable(rows)}
-<p class="after">To reproduce this run:</p><pre>${samples.command}</pre>
-<details><summary>Plan</summary><pre>${JSON.stringify(plan, null, 2)}</pre></details>`;
+<p class="after">The command for the host that made this run:</p><pre>${samples.command}</pre>
+<details><summary>The plan with all defaults</summary><pre>${JSON.stringify(plan, null, 2)}</pre></details>`;
 }

@@ -11,13 +11,14 @@ import { readEntryLanes } from "./applications.ts";
 import { incidentsSoFar, readIncidents } from "./incidents/details.ts";
 import { type LeaseEvidence, readLeaseEvidence } from "./lease-evidence.ts";
 import { page } from "./page.ts";
+import type { Repeat } from "./repeat.ts";
 import { readPhaseProfiles } from "./server/profiles.ts";
 
 /**
  * Writes report.html from the files in `folder`, and returns its path. Pass `leases` if `readLeaseEvidence` has already
- * run.
+ * run. Commands call `writeRunReport`, which adds `repeat`.
  */
-export async function writeReport(folder: string, leases?: LeaseEvidence | null): Promise<string> {
+export async function writeReport(folder: string, leases?: LeaseEvidence | null, repeat?: Repeat): Promise<string> {
   const stored = readRun(folder);
   const { plan } = stored;
   addSecretsOfRun(folder);
@@ -33,7 +34,10 @@ export async function writeReport(folder: string, leases?: LeaseEvidence | null)
   const members = run.server?.members ?? [...started].map((member) => ({ member }));
   const profiles = readPhaseProfiles(folder, run.plan.phases, { members });
   const entryLanes = await readEntryLanes(folder, plan, run.verdict, run.samples.durationNs);
-  replaceFile(path, page(redact({ ...run, entryLanes, profiles, incidents: await readIncidents(folder, run) })));
+  replaceFile(
+    path,
+    page(redact({ ...run, entryLanes, profiles, incidents: await readIncidents(folder, run) }), repeat),
+  );
   return path;
 }
 

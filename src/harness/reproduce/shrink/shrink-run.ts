@@ -179,9 +179,9 @@ export async function shrinkWith(
     const stock = onStock && (await tryOnStock(onStock, failure, { series, registry, run }));
     const result = shrunk && { ...shrunk, ...(stock && { stock }), ...(doubt && { doubt: doubt.summary }) };
     const saved = result && (await saveAnswer(result));
-    const { writeReport } = await import("../../report/run/write.ts");
+    const { writeRunReport } = await import("../../run/report.ts");
     for (const keptFolder of kept.folders) {
-      await writeReport(keptFolder).catch((error: unknown) => series.stopAtFullDisk(error));
+      await writeRunReport(keptFolder).catch((error: unknown) => series.stopAtFullDisk(error));
       await writePack(keptFolder, log);
       request.onKept?.(keptFolder, keptFolder === kept.latest);
     }

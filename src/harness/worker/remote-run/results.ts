@@ -149,7 +149,7 @@ export class RemoteResults {
     try {
       const leases = await readLeaseEvidence(folder);
       if (!noPage && (verdict.exitCode !== EXIT.pass || !noPageOfPass)) {
-        await (await import("../../report/run/write.ts")).writeReport(folder, leases);
+        await (await import("../../run/report.ts")).writeRunReport(folder, leases);
         await writePack(folder, (text) => this.#options.progress.log(text));
       }
       const server = readServer(folder) as RunResult["server"];
