@@ -3,7 +3,7 @@
 # Neither can a run in which no member restarts.
 #
 # The set of members must stay the same, and so must their addresses. A removed member counts as one that never came
-# back, and a new member at an old address fails the run with `changed member id`.
+# back, and a new member at an old address makes the run INCONCLUSIVE.
 #
 # Every member must serve within 20 s after the load. If a member comes back only after the load, a warning tells you to
 # raise --duration. That warning and the summary's line `restarts` need the members' /metrics.

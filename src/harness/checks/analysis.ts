@@ -54,7 +54,7 @@ interface Presentation {
   /** Default: the number of responses. */
   readonly checked?: number;
   /** Why the check cannot pass, and findings from outside the model. */
-  readonly doubt?: string | null;
+  readonly doubt?: Doubt | null;
   readonly findings?: readonly Finding[];
   /** What was left out besides what the model could not check. */
   readonly unchecked?: readonly string[];
@@ -183,9 +183,9 @@ export class Analysis {
     for (const found of own?.kinds ?? []) findings.addKind(found);
     const total = (own?.total ?? 0) + others.length;
     const ownDoubt = this.#doubt(kind.name, own?.unresolved ?? 0);
-    const missing: Doubt | null = presentation.doubt ? { cause: "missing-data", text: presentation.doubt } : null;
+    const { doubt: other = null } = presentation;
     // A later epoch may bring the missing data, but does not repeat the model's doubt.
-    const doubt = this.replay.history.continuation === null ? (missing ?? ownDoubt) : (ownDoubt ?? missing);
+    const doubt = this.replay.history.continuation === null ? (other ?? ownDoubt) : (ownDoubt ?? other);
     const causes =
       own === undefined || own.explainedBy.size === 0 ? "" : ` (see the ${[...own.explainedBy].join(" and the ")})`;
     const rules = kind.rules?.filter((rule) => own?.rules.has(rule));
@@ -275,7 +275,16 @@ function compare(replay: Replay, compactions: Compactions): Replay {
   const doubt = checkWatches(replay, compactions);
   if (doubt !== null) replay.doubts.set("watch", doubt);
   checkCompactionPace(replay, compactions);
+  doubtDeletes(replay);
   return replay;
+}
+
+/** A store that deletes keys without a request looks the same, so no check passes on a log that needs one. */
+function doubtDeletes(replay: Replay): void {
+  const deleted = replay.otherClientsDelete();
+  if (deleted === undefined) return;
+  const text = `a watcher saw the delete of ${deleted.key.name} (revision ${deleted.modRevision}), which is missing from the history and may be another client's`;
+  for (const check of MODEL_CHECKS) replay.doubts.set(check, { cause: "other-clients", text });
 }
 
 /** Counts the requests that the summaries mention beside the responses. */

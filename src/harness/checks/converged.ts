@@ -54,11 +54,12 @@ export const CONVERGED: ModelCheckKind = {
       : checkMembers(events, members, exempt, history.isExclusive ? null : last, findings);
     const who = exempt.length === 0 ? "all members" : `all members except ${exempt.join(", ")}, which stayed down,`;
     const agreed = metadata.compared.length === 0 ? "" : `; they agree on ${metadata.compared.join(", ")}`;
+    const missing = doubt ?? (unread > 0 ? `${plural(unread, "written key")} had no final read` : metadata.doubt);
     const result = analysis.result(CONVERGED, {
       scope: plural(checked, "acknowledged write"),
       success: `none lost, and ${who} reached ${history.isExclusive ? "the same revision" : `rev ${last}`}${agreed}`,
       checked,
-      doubt: doubt ?? (unread > 0 ? `${plural(unread, "written key")} had no final read` : metadata.doubt),
+      doubt: missing === null ? null : { cause: "missing-data", text: missing },
       findings,
       unchecked: metadata.unchecked,
     });

@@ -2,6 +2,7 @@
 
 import { groupBy } from "../../base/group-by.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
+import type { Doubt } from "../model/doubts.ts";
 import type { RunEvent } from "../model/events.ts";
 import { formatTimestamp } from "../model/format.ts";
 import type { IdentityRecord } from "../model/history.ts";
@@ -16,7 +17,8 @@ const FIELDS = { clusterId: "cluster id", memberId: "member id", term: "term" } 
  *
  * Only a restart lets a member's id change (it was replaced) or its term fall: Go etcd reports the term of the last
  * entry that this process applied, and a lossy disk forgets terms. A history without `events` does not show
- * replacements, so any member may change its id there.
+ * replacements, so any member may change its id there. The restarts of an external member are not known, so the member
+ * list must have confirmed the change.
  */
 export function identityAnomalies(records: readonly IdentityRecord[], events: readonly RunEvent[]): Finding[] {
   const found: Finding[] = [];
@@ -47,11 +49,17 @@ export function identityAnomalies(records: readonly IdentityRecord[], events: re
     );
     const isSameProcess = (earlier: IdentityRecord, later: IdentityRecord): boolean =>
       !restarts.some(({ atNs }) => atNs > earlier.startNs && atNs <= later.endNs);
+    const replacements = events.filter((event) => event.kind === "member-replaced");
+    const isConfirmed = (earlier: IdentityRecord, later: IdentityRecord): boolean =>
+      replacements.some(
+        (one) => one.member === member && one.formerId === earlier.memberId && one.memberId === later.memberId,
+      );
     /** For each record, the one with the highest term up to it from the same process. */
     const highest: IdentityRecord[] = [];
     for (const [i, record] of own.entries()) {
       const [previous = record, top = record] = [own[i - 1], highest.at(-1)];
-      if (previous.memberId !== record.memberId && events.length > 0 && isSameProcess(previous, record))
+      const isChanged = previous.memberId !== record.memberId && !isConfirmed(previous, record);
+      if (isChanged && events.length > 0 && isSameProcess(previous, record))
         report("changed member id", "memberId", record, previous);
       const isAbove = (one: IdentityRecord): boolean =>
         one.term > record.term && one.memberId === record.memberId && isSameProcess(one, record);
@@ -61,4 +69,13 @@ export function identityAnomalies(records: readonly IdentityRecord[], events: re
     }
   }
   return found;
+}
+
+/** Nothing shows that an operator made the replacement, and the checks take each address for one member. */
+export function replacementDoubt(events: readonly RunEvent[]): Doubt | null {
+  const replaced = events.find((event) => event.kind === "member-replaced");
+  if (replaced === undefined) return null;
+  const { member, formerId, memberId, atNs } = replaced;
+  const text = `${member} had been replaced by ${formatTimestamp(atNs)}, and the member list confirms its new id ${memberId} in place of ${formerId}`;
+  return { cause: "member-replaced", text };
 }

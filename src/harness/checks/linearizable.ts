@@ -4,7 +4,7 @@ import { plural } from "../model/format.ts";
 import { hasAnyOperation } from "../plan/checks.ts";
 import { ownIdentities } from "./deviations.ts";
 import { settlesIn, WHOLE_HISTORY } from "./epochs/epoch.ts";
-import { identityAnomalies } from "./identity.ts";
+import { identityAnomalies, replacementDoubt } from "./identity.ts";
 import type { IndexedHistory } from "./index/history.ts";
 import type { ModelCheckKind } from "./kind.ts";
 
@@ -30,6 +30,7 @@ export const LINEARIZABLE: ModelCheckKind = {
       scope: `${operations} on ${keys} (${unknown})${finals}`,
       success: "linearizable",
       features: ["comparisons", "multi-key transactions", "range deletes", "prev_kv", "keys on leases"],
+      doubt: replacementDoubt(events),
       findings: identityAnomalies(ownIdentities(header, identities), events).filter(({ atNs }) =>
         settlesIn(options.epoch ?? WHOLE_HISTORY, atNs ?? 0),
       ),

@@ -108,6 +108,14 @@ export class MemberProbe {
     return term !== undefined && Number.isSafeInteger(term) ? term : null;
   }
 
+  /** The ids in the member's own list, which may be stale. */
+  memberIds(): Promise<readonly bigint[] | null> {
+    return this.#client.cluster.memberList({ linearizable: false }, { timeoutMs: STATUS_TIMEOUT_MS }).then(
+      ({ members }) => members.map(({ id }) => id),
+      () => null,
+    );
+  }
+
   /** Whether the member serves a linearizable read in time. Unlike a write, this leaves the store unchanged. */
   async servesLinearizable(timeoutMs: number, onError?: (error: Error) => void): Promise<boolean> {
     return await succeeds(this.#client.kv.range({ key: this.#key }, { timeoutMs }), onError);

@@ -74,6 +74,11 @@ export abstract class ProbedCluster {
     );
   }
 
+  /** The ids in each member's own member list; null for a member that does not return one. */
+  memberLists(): Promise<ByMember<readonly bigint[] | null>> {
+    return this.#probeAll((probe) => probe.memberIds());
+  }
+
   async servesLinearizable(member: string, timeoutMs: number, onError?: (error: Error) => void): Promise<boolean> {
     return await this.probeOf(member).servesLinearizable(timeoutMs, onError);
   }

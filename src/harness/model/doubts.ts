@@ -9,6 +9,7 @@ export type DoubtCause =
   | "checker-budget"
   | "history-released"
   | "other-clients"
+  | "member-replaced"
   | "store-failed"
   | "fault-unverified"
   | "fault-unhealed"
@@ -17,6 +18,7 @@ export type DoubtCause =
   | "ended-early"
   | "near-quota"
   | "flag-refused"
+  | "request-limit"
   | "missing-right"
   | "missing-call"
   | "host-stall"
@@ -103,7 +105,13 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
     meaning:
       "Requests that are missing from the history may explain what the store returned. They may come from other clients, or from before the history began.",
     advice:
-      "If the store was not empty, begin your history with a read of all its keys. If the store has other clients, use keys that they do not write, or record their requests too.",
+      "If the store was not empty, begin your history with a read of all its keys. If the store has other clients, use keys that they neither write nor delete, or record their requests too.",
+  },
+  "member-replaced": {
+    meaning:
+      "Something outside the plan replaced a member of an external cluster with a new one at the same address. The checks assume that an address belongs to one member for the whole run.",
+    advice:
+      "If the replacement was not intended, find out what made it. Otherwise, run again while the set of members stays the same.",
   },
   "store-failed": {
     meaning:
@@ -144,6 +152,11 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   "near-quota": {
     meaning: "faultline stopped the load, because it could have filled the storage quota of an external cluster.",
     advice: "Use smaller values, a lower rate or a shorter run, or free space in the cluster as the summary describes.",
+  },
+  "request-limit": {
+    meaning: "The store refused requests that exceed one of its limits, so it was not tested with the plan's load.",
+    advice:
+      "Raise the limit that the summary names, or make the requests smaller, for example with a lower `keys.valueBytes`.",
   },
   "missing-right": {
     meaning: "The user of an external cluster lacks a permission that one of the plan's checks needs.",

@@ -198,6 +198,20 @@ export function isRefusalMessage(message: string): boolean {
   return message.startsWith("etcdserver: ") && isRefusal(message);
 }
 
+/** The flags that limit a single request. */
+export type LimitFlag = "max-request-bytes" | "max-txn-ops" | "max-txn-read-bytes";
+
+/** The refusals under each flag. gRPC's limit on a message is `max-request-bytes` plus 512 KiB, and applies first. */
+const LIMIT_REFUSALS: Readonly<Record<LimitFlag, RegExp>> = {
+  "max-request-bytes": /etcdserver: request is too large|grpc: received message (after decompression )?larger than max/,
+  "max-txn-ops": /etcdserver: too many operations in txn request/,
+  "max-txn-read-bytes": /etcdserver: .* --max-txn-read-bytes/,
+};
+
+export function isRefusalUnder(flag: LimitFlag, reason: string): boolean {
+  return LIMIT_REFUSALS[flag].test(reason);
+}
+
 /** The refusals of administrative requests that some release of etcd, or its proxy, sends as Unknown or Unavailable. */
 const ADMIN_REFUSALS: readonly RegExp[] = [
   /\b(auth|membership|mvcc): /,

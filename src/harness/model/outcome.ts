@@ -39,6 +39,7 @@ export type WaiverName =
   | "step-down"
   | "stalled-host"
   | "assumed-timing"
+  | "oversized-requests"
   | "stalled-metric"
   | "race-detector"
   | "unsettled-cluster"

@@ -54,6 +54,8 @@ export interface EffectiveSettings {
   /** The largest write that a member accepts, counting its keys, its values and their encoding. */
   readonly maxRequestBytes: number;
   readonly maxTxnOps: number;
+  /** The cluster is external or has a configuration file, so its limits on requests may differ from the stated ones. */
+  readonly hasUnknownLimits: boolean;
   /** Limits that only etcd-ts has. Undefined if nothing sets them. */
   readonly maxTxnReadBytes: number | undefined;
   readonly maxClientConnections: number | undefined;
@@ -115,6 +117,7 @@ export function effectiveSettings(plan: ConfiguredPlan, laterFlags: PlanFlags = 
     quota: integerOf(textOf("quota-backend-bytes")),
     maxRequestBytes: integerOf(textOf("max-request-bytes")) ?? REQUEST_MAX_BYTES,
     maxTxnOps: integerOf(textOf("max-txn-ops")) ?? TXN_MAX_OPERATIONS,
+    hasUnknownLimits: isRunning || hasConfigFile,
     maxTxnReadBytes: integerOf(textOf("max-txn-read-bytes")),
     maxClientConnections: integerOf(textOf("max-client-connections")),
     isGatewayDisabled: GO_FALSE.test(textOf("enable-grpc-gateway") ?? ""),

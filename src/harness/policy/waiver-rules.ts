@@ -82,6 +82,16 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
       "The requests with which faultline probes the cluster after the load must still succeed.",
     ],
   },
+  "oversized-requests": {
+    condition:
+      "The store refused requests with the error of `max-request-bytes`, `max-txn-ops` or `max-txn-read-bytes`. Either those requests [exceed the flag's value](plans.md#flags-that-forbid-requests), or that value is unknown, because the cluster is external or has a configuration file.",
+    limits: [
+      "The run still fails if the store refuses a class of the mix or a built-in workload whose requests are all within a known limit, or if it refuses a read of the mix.",
+      "The run still fails if the requests that the store did not refuse in that way have too many errors.",
+      "Of the thresholds, the waiver covers only those on `errors`, `throughput`, `outage` and `recovery`, and only for all requests together or for those that may exceed the limit.",
+      "If the refusals are too few for a liveness failure, the waiver covers only a threshold on `errors` that is met without them.",
+    ],
+  },
   "explained-by-fault": {
     condition:
       "A request failed, and a fault that faultline injected [explains the error](checks.md#what-a-fault-explains).",

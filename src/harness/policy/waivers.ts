@@ -132,6 +132,12 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["liveness"],
     becomes: "unknown-timing",
   },
+  "oversized-requests": {
+    shown: "the refusal of requests that exceed a limit of the store",
+    scope: "run",
+    covers: ["liveness", "threshold"],
+    becomes: "request-limit",
+  },
   "explained-by-fault": {
     shown: "the availability of requests that a fault could affect",
     scope: "run",

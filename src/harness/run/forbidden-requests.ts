@@ -1,13 +1,17 @@
 /**
- * Warns of the members' settings that forbid the plan's own requests. A correct store refuses those, which the run
- * would report as a liveness failure.
+ * Finds the members' settings that forbid the plan's own requests, for a warning before the run and for its verdict. A
+ * correct store refuses those requests.
  */
 import { clientUser } from "../cluster/credentials.ts";
 import { proposalBytes } from "../cluster/proposal-size.ts";
 import { putRequest, txnRequest } from "../load/call-messages.ts";
+import { WORKLOAD_KINDS } from "../load/catalogue.ts";
 import { API } from "../load/kinds/api/kind.ts";
+import { accountNameOf } from "../model/account.ts";
 import type { Call } from "../model/calls.ts";
+import type { LimitFlag } from "../model/etcd-errors.ts";
 import { isExternal, type Plan } from "../model/plan.ts";
+import { type ExceededLimit, PROBE_SOURCE } from "../model/request-limits.ts";
 import { type EffectiveSettings, effectiveSettings } from "../plan/effective-settings.ts";
 import { settingsOf } from "../plan/workloads.ts";
 import type { Registry } from "../registry.ts";
@@ -16,9 +20,11 @@ import { largestValueBytes, type PlannedRequests, plannedRequests } from "./plan
 
 /** A flag that limits each request, and how much of it a request needs. */
 interface RequestLimit {
-  readonly flag: string;
+  readonly flag: LimitFlag;
   readonly of: (settings: EffectiveSettings) => number | undefined;
   readonly need: (call: Call, requests: PlannedRequests, plan: Plan) => number;
+  /** At least what any request of the recovery probe needs. */
+  readonly probeNeed: number;
   /** Set if the need grows with the size of the values. */
   readonly isBytes?: true;
 }
@@ -27,9 +33,21 @@ interface RequestLimit {
 const LOADED_KEY_BYTES = 528;
 
 const LIMITS: readonly RequestLimit[] = [
-  { flag: "max-request-bytes", of: ({ maxRequestBytes }) => maxRequestBytes, need: writtenBytes, isBytes: true },
-  { flag: "max-txn-ops", of: ({ maxTxnOps }) => maxTxnOps, need: operationsOf },
-  { flag: "max-txn-read-bytes", of: ({ maxTxnReadBytes }) => maxTxnReadBytes, need: readBytes, isBytes: true },
+  {
+    flag: "max-request-bytes",
+    of: ({ maxRequestBytes }) => maxRequestBytes,
+    need: writtenBytes,
+    probeNeed: 1024,
+    isBytes: true,
+  },
+  { flag: "max-txn-ops", of: ({ maxTxnOps }) => maxTxnOps, need: operationsOf, probeNeed: 3 },
+  {
+    flag: "max-txn-read-bytes",
+    of: ({ maxTxnReadBytes }) => maxTxnReadBytes,
+    need: readBytes,
+    probeNeed: 1024,
+    isBytes: true,
+  },
 ];
 
 /** One line for each such setting. A plan's settings do not reach a cluster that is already running. */
@@ -45,15 +63,45 @@ export function forbiddenRequestWarnings(plan: Plan, registry: Registry): readon
   ];
 }
 
+/**
+ * The limits under which the store may refuse requests of the run. Any request that needs a part of an unknown limit
+ * may exceed it, and a plugin's requests may exceed any limit that is not the default.
+ */
+export function exceededLimits(plan: Plan, registry: Registry): readonly ExceededLimit[] {
+  const settings = launchedSettings(plan, registry);
+  const { hasUnknownLimits } = settings;
+  const limits = hasUnknownLimits ? LIMITS : changedLimits(settings);
+  const planned = limits.length === 0 ? [] : plannedRequests(plan, registry);
+  const unpredictable = registry.workloads.filter((kind) => hasUnknownLimits || !WORKLOAD_KINDS.includes(kind));
+  return limits.map((limit) => {
+    const value = hasUnknownLimits ? null : (limit.of(settings) ?? null);
+    const sources = [
+      ...exceeding(planned, limit, value ?? 0, plan).map(({ source }) => source),
+      ...unpredictable.map(({ name }) => accountNameOf(name)),
+      ...(value === null || value < limit.probeNeed ? [PROBE_SOURCE] : []),
+    ];
+    return { flag: limit.flag, value, sources };
+  });
+}
+
+/** Every request of a valid plan is within the defaults. */
+function changedLimits(settings: EffectiveSettings): readonly RequestLimit[] {
+  return LIMITS.filter(({ of }) => of(settings) !== of(effectiveSettings({})));
+}
+
+function exceeding(planned: readonly PlannedRequests[], { need }: RequestLimit, value: number, plan: Plan) {
+  return planned
+    .map((one) => ({ ...one, needed: Math.max(0, ...one.calls.map((call) => need(call, one, plan))) }))
+    .filter(({ needed }) => needed > Math.max(0, value));
+}
+
 function limitWarnings(plan: Plan, registry: Registry, settings: EffectiveSettings): readonly string[] {
-  // Every request of a valid plan is within the defaults.
-  const changed = LIMITS.filter(({ of }) => of(settings) !== of(effectiveSettings({})));
+  const changed = changedLimits(settings);
   const planned = changed.length === 0 ? [] : plannedRequests(plan, registry);
-  return changed.flatMap(({ flag, of, need, isBytes }) => {
+  return changed.flatMap((one) => {
+    const { flag, of, isBytes } = one;
     const limit = of(settings) ?? Infinity;
-    const refused = planned
-      .map((one) => ({ ...one, needed: Math.max(0, ...one.calls.map((call) => need(call, one, plan))) }))
-      .filter(({ needed }) => needed > Math.max(0, limit));
+    const refused = exceeding(planned, one, limit, plan);
     if (refused.length === 0) return [];
     const raise = `raise it to ${Math.max(...refused.map(({ needed }) => needed))} or more`;
     const mayShrink = isBytes && refused.every(({ hasPlanValues }) => hasPlanValues);

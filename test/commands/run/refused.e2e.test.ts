@@ -1,4 +1,4 @@
-/** Tests that a run in which the store rejected every request fails, and reports that reason first. */
+/** Tests that a run whose every request is too large for the store is inconclusive, and reports that reason first. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -17,15 +17,18 @@ checks: [linearizable]
 `);
 after(() => place.remove());
 
-test("a store that rejects puts fails liveness, with the reason in the head of the terminal and of the report", async (t) => {
+test("puts that are too large are inconclusive, with the reason in the head of the terminal and of the report", async (t) => {
   const [clientPort] = (await freePorts(t, 1)) as [number];
   const server = new ServerProcess(t, { clientPort, flags: ["--max-request-bytes=2000"] });
   server.start();
   await server.ready();
   const { code, stdout } = await place.run("--target", `endpoints=127.0.0.1:${clientPort}`, "--verbose").ended;
-  assert.equal(code, 1, stdout);
+  assert.equal(code, 3, stdout);
   const [head = "", title = ""] = /^(VERDICT [^\n]*).*/ms.exec(stdout) ?? [];
-  assert.match(title, /^VERDICT FAIL {2}Liveness failure: 100 % of put requests failed .*request is too large$/);
+  assert.match(
+    title,
+    /^VERDICT INCONCLUSIVE {2}Requests exceeded the store's max-request-bytes, .* 100 % of put requests failed .*request is too large/,
+  );
   assert.match(
     head,
     /^ {2}WARNING {2}None of \d+ requests succeeded in phase "only"; most frequent error: .*request is too large$/m,

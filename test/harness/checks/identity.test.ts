@@ -4,6 +4,8 @@ import { test } from "node:test";
 import { identityAnomalies } from "../../../src/harness/checks/identity.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { IdentityRecord } from "../../../src/harness/model/history.ts";
+import { HistoryBuilder } from "./builder.ts";
+import { checkOne } from "./check-one.ts";
 
 /** A response of n1 in term 2 that takes one second. */
 function header(second: number, more: Partial<IdentityRecord> = {}): IdentityRecord {
@@ -49,4 +51,19 @@ test("the cluster id never changes, and members that report ids have different o
   assert.deepEqual(classes([header(1), header(5, { clusterId: "d" })], started("n1", 3)), ["changed cluster id"]);
   assert.deepEqual(classes([header(1), header(5, { member: "n2" })]), ["duplicate member id"]);
   assert.deepEqual(classes([header(1, { memberId: "0" }), header(5, { member: "n2", memberId: "0" })]), []);
+});
+
+test("a replacement that the member list confirms is inconclusive, and explains no other change of an id", () => {
+  const replaced = { atNs: 7e9, kind: "member-replaced", member: "n1", formerId: "a1", memberId: "f0" } as const;
+  const changed = [header(1), header(5, { memberId: "f0" })];
+  const history = new HistoryBuilder().put("a", "1", 2, { at: [0, 1] });
+  const { cause, summary } = checkOne("linearizable", { ...history, identities: changed, events: [replaced] });
+  assert.equal(cause, "member-replaced");
+  assert.match(summary, /n1 had been replaced by 7\.000 s, .* f0 in place of a1/);
+  assert.deepEqual(classes([...changed, header(9)], replaced), ["changed member id"]);
+  assert.deepEqual(classes([header(1), header(5, { memberId: "f1" })], replaced), ["changed member id"]);
+  assert.deepEqual(classes(changed, { ...replaced, member: "n2" }), ["changed member id"]);
+  assert.deepEqual(classes([header(1), header(5, { memberId: "f0", clusterId: "d" })], replaced), [
+    "changed cluster id",
+  ]);
 });

@@ -74,6 +74,7 @@ test("every setting has a variable, in Go's syntax", () => {
     isGatewayDisabled: true,
     mayAutoCompact: false,
     hasRateLimit: true,
+    hasUnknownLimits: false,
     hasMemoryBudget: true,
     servesV2: true,
     logsOnlyProblems: false,
@@ -135,6 +136,7 @@ test("a configuration file disables the role's flags, and may turn on auto-compa
     ...DEFAULTS,
     mayAutoCompact: true,
     mayCompactSlowly: true,
+    hasUnknownLimits: true,
     learnersMax: undefined,
   });
 });

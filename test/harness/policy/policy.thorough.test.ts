@@ -65,6 +65,7 @@ const LOWERS: Readonly<Record<WaiverName, { readonly from: readonly Label[]; rea
   "default-check": { from: ["missing-right", "missing-call"], to: "warning" },
   "damaged-member": { from: ["liveness"], to: "warning" },
   "assumed-timing": { from: ["liveness"], to: "unknown-timing" },
+  "oversized-requests": { from: ["liveness", "threshold"], to: "request-limit" },
   "stalled-metric": { from: ["threshold", "too-few-samples"], to: "host-stall" },
   "explained-health": { from: ["liveness"], to: "warning" },
   "race-detector": { from: ["threshold"], to: "warning" },

@@ -14,6 +14,7 @@ import { Values } from "../../../src/harness/load/values.ts";
 import { OPERATION_CLASSES } from "../../../src/harness/model/operations.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { exceededLimits } from "../../../src/harness/run/forbidden-requests.ts";
 import { planWarnings } from "../../../src/harness/run/plan-warnings.ts";
 import { InternalRaftRequest, PutRequest, TxnRequest } from "../../../src/proto/gen/etcdserverpb.ts";
 import { KV } from "../../../src/proto/gen/rpc.ts";
@@ -134,4 +135,18 @@ test("a setting counts as a flag, as a variable and in a target file, but not fo
   }
   assert.equal(on({ target: targetWith(["--enable-grpc-gateway", "0"]) }), "", "a switch takes no next argument");
   assert.equal(said(READS, { api: {}, flags: { "enable-grpc-gateway": false } }), "");
+});
+
+test("a known limit excuses only the requests that exceed it, and an unknown one every write", () => {
+  const limitsOf = (fields: object) => {
+    const phases = [{ name: "p", open: { ratePerSecond: 100 }, duration: "5s", mix: { put: 1, delete: 1, ...READS } }];
+    const plan = parsePlan(JSON.stringify({ name: "p", keys: KEYS, phases, ...fields }), "p", () => 1, BUILT_IN);
+    return exceededLimits(plan, BUILT_IN);
+  };
+  const flag = "max-request-bytes";
+  assert.deepEqual(limitsOf({}), []);
+  assert.deepEqual(limitsOf({ flags: { [flag]: 2000 } }), [{ flag, value: 2000, sources: ["put"] }]);
+  assert.deepEqual(limitsOf({ flags: { [flag]: 8000 } }), [{ flag, value: 8000, sources: [] }]);
+  const [{ value, sources }] = limitsOf({ target: "endpoints=127.0.0.1:1" });
+  assert.deepEqual([value, sources.includes("put"), sources.includes("get-linearizable")], [null, true, false]);
 });

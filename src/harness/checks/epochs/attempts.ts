@@ -137,9 +137,10 @@ function withoutGuesses(lease: PastLease): PastLease {
 }
 
 /**
- * Whether the comparison lets every check pass. A value that seems to be another client's may be an archived write's.
+ * Whether the comparison lets every check pass. A value or a delete that seems to be another client's may be an
+ * archived write's.
  */
 function isExplained({ replay, anomalies, isRefuted }: Comparison): boolean {
   const isHarmless = anomalies.ofWindow.every(({ isProven, isOptional }) => !isRefuted && !isProven && isOptional);
-  return isHarmless && replay.sharedKeys.size === 0;
+  return isHarmless && replay.sharedKeys.size === 0 && replay.otherClientsDelete() === undefined;
 }

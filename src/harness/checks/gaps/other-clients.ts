@@ -1,6 +1,10 @@
-/** The keys of a shared store that other clients wrote, or may have written. The model cannot follow them. */
+/**
+ * What other clients may have done in a shared store. The model cannot follow the keys that they wrote. It does follow
+ * a key that they deleted, because a delete leaves nothing unknown.
+ */
 
 import { simpleCalls } from "../index/calls.ts";
+import type { Fact } from "../index/facts.ts";
 import type { IndexedHistory } from "../index/history.ts";
 import { type Key, toValue, UNKNOWN, type Value } from "../model/store.ts";
 import type { ObservedChanges } from "./observed.ts";
@@ -18,10 +22,14 @@ export class OtherClients {
   readonly mayBeAnywhere: boolean;
   /** The keys that the history puts, if they were needed. */
   readonly #ours = new Set<Key>();
+  /** The applications that share a launched store belong to the plan, so only a running cluster has such clients. */
+  readonly #mayDeleteOurs: boolean;
 
   constructor(history: IndexedHistory, observed: ObservedChanges) {
     const { operations, entries, store } = history;
     this.mayBeAnywhere = !history.isExclusive && history.recorded.header.run === "";
+    const isLaunched = history.recorded.events.some(({ kind, atNs }) => kind === "member-started" && atNs === 0);
+    this.#mayDeleteOurs = !history.isExclusive && !isLaunched;
     const foreign = new Map<Key, Set<Value>>();
     for (const { key, value } of history.isExclusive ? [] : [...observed.pins.values()].flat())
       foreign.set(key, (foreign.get(key) ?? new Set()).add(value));
@@ -44,6 +52,15 @@ export class OtherClients {
     }
     const shared = [...foreign].filter(([, values]) => values.size > 0);
     this.sharedKeys = new Map(shared.map(([key]) => [key, this.#ours.has(key)]));
+  }
+
+  /**
+   * The history's own keys that another client would have deleted if it had made the gap with these pins. Empty if it
+   * cannot have. Only a watch event pins a delete, so a key that is merely missing is never among them.
+   */
+  deletableKeys(pins: readonly Fact[]): readonly Key[] {
+    const own = pins.filter(({ key }) => !this.sharedKeys.has(key));
+    return this.#mayDeleteOurs && own.every(({ kind }) => kind === "delete") ? own.map(({ key }) => key) : [];
   }
 
   /** Whether another client may have written the key. */

@@ -21,6 +21,7 @@ import {
   isUnavailable,
 } from "../../model/etcd-errors.ts";
 import { CANCELLED_REASON } from "../../model/history.ts";
+import { type ExceededLimit, limitBehind, sourceOf } from "../../model/request-limits.ts";
 import type { EpochTimes } from "../epochs/epoch.ts";
 import { type Disruptions, explainsError, isExcused } from "./disruptions.ts";
 import { isPrompt, type PromptWrites } from "./prompt-writes.ts";
@@ -46,6 +47,8 @@ export interface ErrorContext {
   readonly deadlineNs: number;
   /** Whether the plan sets a quota, so that writes may be rejected for lack of space. */
   readonly hasQuota: boolean;
+  /** The limits under which the store may refuse requests. Default: none. */
+  readonly exceededLimits?: readonly ExceededLimit[] | undefined;
   /** Whether the plan sets a memory budget, under which a reset stream is backpressure. */
   readonly hasMemoryBudget?: boolean | undefined;
   /** Whether the plan accepts the errors of an overloaded store. */
@@ -67,6 +70,8 @@ interface ClassifiedError extends Pick<AccountEntry, "hasNoPut"> {
   readonly stall: "halt" | "slowdown" | null;
   /** Whether it is a timeout in a slowdown that did not hold up the other shapes on its member. Default: false. */
   readonly isIsolated?: boolean;
+  /** The limit that the request exceeded, if that is why the store refused it. */
+  readonly limit?: ExceededLimit | undefined;
 }
 
 /**
@@ -329,7 +334,8 @@ class Series {
     } else if (classifyError(result.reason) === "no-space" && !needsSpace({ ...this.#source, ...result })) {
       this.addChecked({ ...result, cause: "defect" }, count, startNs, endNs);
     } else if (!this.#isExplained(result, { startNs, endNs })) {
-      this.addChecked(result, count, startNs, endNs);
+      const limit = limitBehind(result.reason, sourceOf(this.#source), this.#context.exceededLimits);
+      this.addChecked(limit === undefined ? result : { ...result, limit }, count, startNs, endNs);
     }
   }
 
@@ -343,7 +349,7 @@ class Series {
     const key =
       typeof result === "string"
         ? result
-        : `${result.cause} ${result.stall} ${result.isIsolated === true} ${result.hasNoPut} ${result.reason}`;
+        : `${result.cause} ${result.stall} ${result.isIsolated === true} ${result.hasNoPut} ${result.limit?.flag} ${result.reason}`;
     const slots = this.#batches.get(key) ?? put(this.#batches, key, new Map<number, Batch>());
     const slot = this.#slotOf(startNs);
     const batch = slots.get(slot);

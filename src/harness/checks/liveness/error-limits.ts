@@ -8,6 +8,7 @@ import { classifyError, isRefusal } from "../../model/etcd-errors.ts";
 import { stuckOfLabel } from "../../model/failure.ts";
 import { formatCount, formatPercent, plural } from "../../model/format.ts";
 import type { Evidence, Outage } from "../../model/outcome.ts";
+import type { ExceededLimit } from "../../model/request-limits.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
 import { type Allowances, ERROR_RATE_MAX, limitOf } from "./allowances.ts";
 import { type ErrorContext, type Gap, isClosed, WINDOW_STEPS } from "./batches.ts";
@@ -15,7 +16,7 @@ import { type Disruptions, excusedMembers } from "./disruptions.ts";
 import { type ErrorRate, gapRates, windowRates } from "./error-rates.ts";
 import { byTime, earliestOfEach, stuckIn } from "./outages.ts";
 import type { Stalls } from "./stalls.ts";
-import { doubt, failure, oneLine, quorumText, SYMPTOMS_MAX, seconds } from "./texts.ts";
+import { doubt, failure, limitExcuse, oneLine, quorumText, SYMPTOMS_MAX, seconds } from "./texts.ts";
 
 /** Minimum number of errors that can fail a run, whatever the error rate. */
 export const ERRORS_MIN = 10;
@@ -36,8 +37,10 @@ interface Excess {
   readonly shape: string;
   readonly isWindow: boolean;
   readonly isOfMember: boolean;
-  /** Whether it is within its limit without the errors that the host's stalls explain. */
+  /** Whether it is within its limit without the errors that the host's stalls or `refusedUnder` explain. */
   readonly isExcused: boolean;
+  /** Set if it is within its limit without the requests that exceeded this limit of the store. */
+  readonly refusedUnder?: ExceededLimit | undefined;
   readonly share: number;
   /** Absent in the state that an earlier release carried between epochs. */
   readonly span?: Span;
@@ -133,9 +136,14 @@ function* excessesIn(
   { allowances, cpuSaturation = [], stalls, epoch, disruptions }: LimitContext,
 ): Iterable<Excess> {
   function* among(rates: readonly ErrorRate[], isWindow: boolean, shareMin = 0): Iterable<Excess> {
-    for (const rate of rates) {
+    const isExcess = (rate: ErrorRate): boolean =>
+      rate.errors >= shareMin * rate.requests && isOverLimit(rate, allowances);
+    for (const whole of rates.filter(isExcess)) {
+      // Requests that the store had to refuse must neither hide the errors of the others, nor be reported as those.
+      const others = { ...whole, ...whole.refused?.others };
+      const refusedUnder = isExcess(others) ? undefined : whole.refused?.limit;
+      const rate = refusedUnder === undefined ? others : whole;
       const share = rate.errors / rate.requests;
-      if (share < shareMin || !isOverLimit(rate, allowances)) continue;
       const limit = effectiveLimit(rate, allowances);
       // A threshold bounds the errors of a whole interval, and lets one window have them all.
       if (isWindow && limit > ERROR_RATE_MAX) continue;
@@ -146,7 +154,8 @@ function* excessesIn(
         shape: shapeLabel(rate),
         isWindow,
         isOfMember: rate.member !== null,
-        isExcused: !isOverLimit(rate, allowances, rate.errors - explained),
+        isExcused: refusedUnder !== undefined || !isOverLimit(rate, allowances, rate.errors - explained),
+        refusedUnder,
         share,
         span: { startNs: rate.startNs, endNs: rate.endNs },
         stuck: stuckIn(rate, rates).map((what) => ({ what, ...facts })),
@@ -177,6 +186,8 @@ function worstOf(excesses: readonly Excess[]): Excess[] {
   const sorted = excesses.toSorted(
     (a, b) =>
       Number(a.isExcused) - Number(b.isExcused) ||
+      // A suite repeats a run that a stall left undecided, which does not help against a limit.
+      Number(!a.refusedUnder) - Number(!b.refusedUnder) ||
       Number(a.isOfMember) - Number(b.isOfMember) ||
       Number(a.isWindow) - Number(b.isWindow) ||
       b.share - a.share,
@@ -186,13 +197,14 @@ function worstOf(excesses: readonly Excess[]): Excess[] {
     .map(([worst]) => worst as Excess);
 }
 
-/** A failure, or a doubt if stalls explain every excess; nothing if all rates were within their limits. */
+/** A failure, or a doubt if stalls or refusals explain every excess; nothing if there is no excess. */
 export function checkRates({ excesses: [worst, ...rest], outages = [] }: EvaluatedRates, stalls: Stalls): Evidence[] {
   if (worst === undefined) return [];
   const others = rest.filter(({ isOfMember }) => !isOfMember || worst.isOfMember);
   const symptoms = [worst.text + worst.remark, ...others.map(({ text }) => text)];
   const stuck = [...outagesOf(worst), ...outages];
-  return [failure(stuck, symptoms, worst.isExcused ? stalls.excuse : null, worst.span)];
+  const excuse = worst.refusedUnder === undefined ? stalls.excuse : limitExcuse(worst.refusedUnder);
+  return [failure(stuck, symptoms, worst.isExcused ? excuse : null, worst.span)];
 }
 
 function shapeSumOf(rate: ErrorRate, { allowances, disruptions }: LimitContext): ShapeSum {

@@ -11,6 +11,7 @@ import type { Interval, Span } from "../../metrics/intervals.ts";
 import { classesOf } from "../../metrics/tally.ts";
 import { type AccountEntry, MIX, shapeLabel } from "../../model/account.ts";
 import type { Phase } from "../../model/plan.ts";
+import type { ExceededLimit } from "../../model/request-limits.ts";
 import { type EpochTimes, settlesIn } from "../epochs/epoch.ts";
 import { type Batch, type Cause, type Gap, STEP_NS } from "./batches.ts";
 
@@ -47,7 +48,25 @@ export interface ErrorRate extends Span, Pick<AccountEntry, "workload" | "shape"
   readonly reason: string;
   /** When the first request with that reason started. A stray error before an outage is not its beginning. */
   readonly sinceNs: number;
+  /** Present if some of `errors` are refusals under a limit: that limit, and the totals without those requests. */
+  readonly refused?: { readonly limit: ExceededLimit; readonly others: Totals };
 }
+
+type Totals = Pick<
+  ErrorRate,
+  | "requests"
+  | "errors"
+  | "starved"
+  | "halted"
+  | "isolated"
+  | "slow"
+  | "defects"
+  | "overload"
+  | "overQuota"
+  | "isDelayed"
+  | "reason"
+  | "sinceNs"
+>;
 
 /** The error rate of each shape over a whole gap, for each member and for all together. */
 export function gapRates(gap: Gap): ErrorRate[] {
@@ -98,6 +117,7 @@ function ratesOf(
       workload,
       shape,
       ...totalOf(own, isOverload),
+      ...refusedIn(own, isOverload),
     });
     const byMember = [...groupBy(all, ({ member }) => member)].map(([member, own]) => ({ ...rate(own), member }));
     const shares = byMember.map(({ member, errors, requests }) => ({ member, share: errors / requests }));
@@ -150,24 +170,15 @@ function overloadOf(phase: Phase, load: readonly Batch[]): (cause: Cause) => boo
     seeksCapacity(phase) && (cause === "delay" ? isQueued : (cause === "backpressure" || cause === "drop") && isServed);
 }
 
-function totalOf(
-  all: readonly Batch[],
-  isOverload: (cause: Cause) => boolean,
-): Pick<
-  ErrorRate,
-  | "requests"
-  | "errors"
-  | "starved"
-  | "halted"
-  | "isolated"
-  | "slow"
-  | "defects"
-  | "overload"
-  | "overQuota"
-  | "isDelayed"
-  | "reason"
-  | "sinceNs"
-> {
+function refusedIn(all: readonly Batch[], isOverload: (cause: Cause) => boolean): Pick<ErrorRate, "refused"> {
+  const limitOf = ({ result }: Batch) => (typeof result === "string" ? undefined : result.limit);
+  const limit = all.map(limitOf).find((one) => one !== undefined);
+  if (limit === undefined) return {};
+  const others = all.filter((batch) => limitOf(batch) === undefined);
+  return { refused: { limit, others: totalOf(others, isOverload) } };
+}
+
+function totalOf(all: readonly Batch[], isOverload: (cause: Cause) => boolean): Totals {
   const total = {
     requests: 0,
     errors: 0,

@@ -15,6 +15,7 @@ import { classifyError, isRefusal, isStreamReset } from "../../model/etcd-errors
 import { ALL_WRITES } from "../../model/failure.ts";
 import { plural } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
+import { limitBehind, sourceOf } from "../../model/request-limits.ts";
 import { settlesIn } from "../epochs/epoch.ts";
 import { type Allowances, ERROR_RATE_MAX, limitOf } from "./allowances.ts";
 import type { ErrorContext } from "./batches.ts";
@@ -98,7 +99,7 @@ export function followWrites(
       isChecked ||= interval !== undefined && couldBeMissed(startNs, interval, context);
     } else if (interval !== undefined) {
       // A store that rightly refuses a write could not have acknowledged it, so the lack of a success proves nothing.
-      if (sent.some((writes) => isOverQuota(writes, startNs, context))) excused.endAt(startNs);
+      if (sent.some((writes) => isOverLimit(writes, startNs, context))) excused.endAt(startNs);
       else excused.add(sent, startNs, interval);
 
       const ofMajority = sent.filter(({ member }) => disruptions.floor.members.get(member)?.touches(startNs, startNs));
@@ -119,17 +120,20 @@ function couldBeMissed(atNs: number, interval: Interval, context: FloorContext):
   return limitOf({ workload: MIX, shape: "put", interval }, context.allowances) === ERROR_RATE_MAX;
 }
 
-function isOverQuota(
-  { reason, needsSpace, endNs }: Writes,
+/** Whether the writes exceeded the store's quota, or its limit on a request. */
+function isOverLimit(
+  writes: Writes,
   startNs: number,
-  { hasQuota, disruptions }: FloorContext,
+  { hasQuota, exceededLimits, disruptions }: FloorContext,
 ): boolean {
+  const { reason, needsSpace, endNs } = writes;
+  if (limitBehind(reason, sourceOf(writes), exceededLimits) !== undefined) return true;
   if (!needsSpace || classifyError(reason) !== "no-space") return false;
   return hasQuota || disruptions.explained.get("no-space")?.touches(startNs, endNs) === true;
 }
 
 function isRightlyRefused(writes: Writes, startNs: number, context: FloorContext): boolean {
-  if (classifyError(writes.reason) !== "expired-login") return isOverQuota(writes, startNs, context);
+  if (classifyError(writes.reason) !== "expired-login") return isOverLimit(writes, startNs, context);
   return context.disruptions.explained.get("expired-login")?.touches(startNs, writes.endNs) === true;
 }
 

@@ -12,6 +12,7 @@ import { formatCount, formatPercent, plural } from "../../model/format.ts";
 import { pastAndFinalMembers } from "../../model/membership.ts";
 import { type Evidence, withDetails } from "../../model/outcome.ts";
 import type { PlannedFault } from "../../model/plan.ts";
+import type { ExceededLimit } from "../../model/request-limits.ts";
 import type { Starvation } from "../../model/samples.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
 import { type Epoch, WHOLE_HISTORY } from "../epochs/epoch.ts";
@@ -63,6 +64,8 @@ export interface LivenessOptions extends Allowances {
   readonly topologyRttMs?: number | undefined;
   /** Whether the plan sets a quota that the store may have reached, so that it may reject writes. */
   readonly hasQuota: boolean;
+  /** The limits under which the store may refuse requests. Default: none. */
+  readonly exceededLimits?: readonly ExceededLimit[] | undefined;
   /** The largest size of a member's database, if it is known. */
   readonly dbBytes?: number | undefined;
   /** Whether the plan sets a memory budget, under which a reset stream is backpressure. */
@@ -119,7 +122,10 @@ export function checkLiveness(
   epoch.carry(state);
   const { rates } = state;
   const space = checkSpace(events, state.refusedNs, options.hasQuota);
-  const inProbe = [...checkRecovery("recovery-probed", run, disruptions, stallsOf(options)), ...space.found];
+  const inProbe = [
+    ...checkRecovery("recovery-probed", run, disruptions, stallsOf(options), options.exceededLimits),
+    ...space.found,
+  ];
   const admin = checkAdminRequests(events, stalls);
   const found = [
     ...checkRecovery("converged", run, disruptions, stallsOf(options)),

@@ -9,11 +9,12 @@ import { ALL_WRITES, stuckOfShape } from "../../model/failure.ts";
 import { faultSpans } from "../../model/fault-spans.ts";
 import { finalMembers } from "../../model/membership.ts";
 import type { Evidence, Outage } from "../../model/outcome.ts";
+import { type ExceededLimit, limitBehind, PROBE_SOURCE } from "../../model/request-limits.ts";
 import { exemptMembers } from "../../policy/exempt.ts";
 import type { Disruptions } from "./disruptions.ts";
 import type { LivenessHistory } from "./overdue.ts";
 import type { Stalls } from "./stalls.ts";
-import { type Excuse, failure, oneLine, seconds } from "./texts.ts";
+import { type Excuse, failure, limitExcuse, oneLine, seconds } from "./texts.ts";
 
 /** Returns a failure or inconclusive evidence if `step`, the event that ends one of the two, shows a problem. */
 export function checkRecovery(
@@ -21,6 +22,7 @@ export function checkRecovery(
   run: LivenessHistory,
   disruptions: Disruptions,
   stalls: Stalls,
+  limits?: readonly ExceededLimit[],
 ): Evidence[] {
   const excuse = (isStalled: boolean, isProgressing = false): Excuse | null => {
     const unhealed = unhealedExcuse(disruptions);
@@ -46,7 +48,12 @@ export function checkRecovery(
       return [failure(stuck, [oneLine(cause), unserved.text], excused, wait, "The cluster was not restored")];
     }
     const { startNs, atNs: endNs } = event;
-    const failures = event.failures.filter(({ member }) => !disruptions.lostNs.has(member));
+    const all = event.failures.filter(({ member }) => !disruptions.lostNs.has(member));
+    const limitOf = ({ reason, frequentReason = reason }: RecoveryFailure) =>
+      limitBehind(frequentReason, PROBE_SOURCE, limits);
+    const others = all.filter((failed) => limitOf(failed) === undefined);
+    const [limit] = others.length === 0 ? all.map(limitOf) : [];
+    const failures = limit === undefined ? others : all;
     const outages = [...groupBy(failures, ({ shape }) => shape)].map(([shape, own]) => {
       const members = [...new Set(own.map(({ member }) => member))].sort();
       const { label, reason } = mainError(own);
@@ -57,7 +64,8 @@ export function checkRecovery(
     });
     const symptoms = outages.map(({ text }) => text);
     const isStalled = failures.every((failed) => isStalledProbe(failed, event, stalls));
-    return symptoms.length === 0 ? [] : [failure(outages, symptoms, excuse(isStalled), { startNs, endNs })];
+    const excused = limit === undefined ? excuse(isStalled) : limitExcuse(limit);
+    return symptoms.length === 0 ? [] : [failure(outages, symptoms, excused, { startNs, endNs })];
   });
 }
 

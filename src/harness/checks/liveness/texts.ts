@@ -4,6 +4,7 @@ import { assert } from "../../../base/assert.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import type { DoubtCause } from "../../model/doubts.ts";
 import type { Evidence, Outage, WaiverName } from "../../model/outcome.ts";
+import { type ExceededLimit, limitText } from "../../model/request-limits.ts";
 import { waive } from "../../policy/waivers.ts";
 import { earliestOfEach } from "./outages.ts";
 
@@ -23,6 +24,10 @@ export function doubt(cause: DoubtCause, summary: string): Evidence {
 export interface Excuse {
   readonly waiver: WaiverName;
   readonly fact: string;
+}
+
+export function limitExcuse(limit: ExceededLimit): Excuse {
+  return { waiver: "oversized-requests", fact: `Requests exceeded ${limitText(limit)}` };
 }
 
 /** The summary of an excused failure. It shows the symptom before a host stall, which may be a mere coincidence. */

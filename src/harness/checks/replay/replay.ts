@@ -54,6 +54,17 @@ export class Replay {
     });
   }
 
+  /** The first delete of one of the history's own keys that the log attributes to another client. */
+  otherClientsDelete(): KeyChange | undefined {
+    const { history, gaps, sharedKeys, unexplained } = this;
+    for (const revision of history.isExclusive ? [] : gaps.observed.pinned) {
+      const changes = unexplained.has(revision) ? [] : history.store.changesAt(revision);
+      const found = changes.find(({ key, writer }) => writer === NO_WRITER && !sharedKeys.has(key));
+      if (found !== undefined) return found;
+    }
+    return undefined;
+  }
+
   /** The deviations of Go etcd that a check has met. */
   toleratedBy(check: ModelCheck): Tolerated {
     const tolerated = this.#tolerated.get(check) ?? new Tolerated(this.history.recorded.header.implementation);
@@ -121,10 +132,12 @@ export class Replay {
     if (change.writer !== NO_WRITER) return;
     const { key, modRevision } = change;
     const gap = this.unexplained.get(modRevision);
-    if (gap === undefined || this.sharedKeys.has(key)) {
+    if (this.sharedKeys.has(key)) {
       this.skip(check, source, SHARED);
       return;
     }
+    // Another client deleted the key. The response was compared in full, and `otherClientsDelete` prevents a pass.
+    if (gap === undefined) return;
     const rule = check === "watch" ? "Reliable" : "Contents";
     const [isProven, signature] = [gap.isProven, `${modRevision}`];
     this.anomalies.add({

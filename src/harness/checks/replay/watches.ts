@@ -327,6 +327,9 @@ class SessionCheck {
       });
     }
     if (at < this.#position) {
+      // The log has another client's changes in the order in which the watchers, each with its own keys, showed them.
+      const isOthers = this.#expected[at]?.writer === NO_WRITER && !this.#replay.unexplained.has(revision);
+      if (isOthers && events.revision.get(this.#row) === revision) return;
       // An earlier epoch has settled the changes of a gap, but may have guessed their order.
       const isReleasedGap = revision <= history.initialRevision && history.isUnacknowledged(revision);
       if (isReleasedGap && events.revision.get(this.#row) === revision) {

@@ -86,7 +86,10 @@ export class Choices {
       if (changes !== null) yield { candidate, changes };
     }
     yield* this.#variants(known.candidatesFor(revision), revision, trustsWatches);
-    if (pins.every(({ key }) => otherClients.sharedKeys.has(key))) yield { candidate: null, changes: changesOf(pins) };
+    // A revision that deletes only keys on leases looks like an expiry, and must be one.
+    const mayBeCleanUp = otherClients.deletableKeys(pins).some(({ current }) => current !== null && !current.lease);
+    if (mayBeCleanUp || pins.every(({ key }) => otherClients.sharedKeys.has(key)))
+      yield { candidate: null, changes: changesOf(pins) };
   }
 
   *#variants(all: readonly CandidateWrite[], revision: number, trustsWatches: boolean): Generator<Choice> {

@@ -177,6 +177,9 @@ export class Prover {
     // Whichever write made the put, a watch has missed it.
     if (observed.hasUndeliveredPin(revision)) return proven(true);
     if (outside.mayAffectGap(revision)) return false;
+    // In another log, one of the deleted keys may exist without a lease, so that another client may have deleted it.
+    const deletable = this.#gaps.otherClients.deletableKeys(observed.pins.get(revision) ?? []);
+    if (!deletable.every((key) => this.isCertain(key, revision - 1, ["lease"]))) return false;
     if (observed.pins.has(revision))
       return proven(known.writersOf(revision).every((candidate) => this.#failsInEveryLog(candidate, revision)));
     // A write changes some key, and a watch of that key would have pinned the gap.

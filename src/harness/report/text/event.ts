@@ -103,6 +103,8 @@ function memberEventText(event: MemberEvent): string {
       return `${event.member} was promoted to a voter`;
     case "member-removed":
       return `${event.member} was removed from the cluster`;
+    case "member-replaced":
+      return `${event.member} was replaced: the member list has ${event.memberId} in place of ${event.formerId}`;
     case "leader":
       return `${event.member} leads term ${event.term}`;
     case "election":

@@ -72,10 +72,17 @@ interface EpochsSoFar extends Omit<EpochInput, "facts"> {
 /** The verdict of a run from the merged results of its epochs. */
 export function verdictOfEpochs(merged: Checked, run: EpochsSoFar): Verdict {
   const { header, settings, unfinished } = run;
-  const { electionTimeoutMs } = settings.liveness;
+  const { electionTimeoutMs, exceededLimits } = settings.liveness;
   const checked = verdictOf(merged, run, { ...settings, nowMs });
   const isUnfinished = unfinished !== null;
-  const measured = { ...run, members: header.members, electionTimeoutMs, unchecked: settings.unchecked, isUnfinished };
+  const measured = {
+    ...run,
+    members: header.members,
+    electionTimeoutMs,
+    exceededLimits,
+    unchecked: settings.unchecked,
+    isUnfinished,
+  };
   return withMetrics(unfinished === null ? checked : withDoubt(checked, unfinished), measured);
 }
 

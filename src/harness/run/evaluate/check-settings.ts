@@ -24,6 +24,7 @@ import { promisedLoss } from "../../model/roles.ts";
 import { longestRttMs } from "../../model/topology.ts";
 import { settingsOf } from "../../plan/workloads.ts";
 import type { Registry } from "../../registry.ts";
+import { exceededLimits } from "../forbidden-requests.ts";
 import { launchedSettings } from "../launch/extra-targets.ts";
 import { uncheckedWarnings } from "../left-out.ts";
 import { sharesStore } from "../observe/load.ts";
@@ -97,6 +98,7 @@ function livenessOptionsOf(
     topologyRttMs: longestRttMs(plan.topology),
     mayOverload: plan.clients.mayOverload ?? hasRaceDetector(plan.target),
     hasQuota: hasQuota(plan, registry),
+    exceededLimits: exceededLimits(plan, registry),
     hasMemoryBudget: launchedSettings(plan, registry).hasMemoryBudget,
     starvation,
     account,

@@ -65,13 +65,14 @@ export function checkTables(
     },
     onProgress,
   );
-  const { electionTimeoutMs } = settings.liveness;
+  const { electionTimeoutMs, exceededLimits } = settings.liveness;
   const run = {
     plan,
     members: tables.header.members,
     events,
     samples,
     electionTimeoutMs,
+    exceededLimits,
     unchecked: settings.unchecked,
   };
   return withMetrics(checked, run, remeasured);

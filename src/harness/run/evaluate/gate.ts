@@ -9,10 +9,11 @@ import { cpuLimitText } from "../../model/cores.ts";
 import { CUT_SHORT_ADVICE, NO_METRICS_ADVICE, OUTAGE_ADVICE } from "../../model/doubts.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { HEALTHY, type Metric, OPEN_LOOP, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
-import { about, classified, type Evidence, withSuffix } from "../../model/outcome.ts";
+import { about, classified, type Evidence, type WaiverName, withSuffix } from "../../model/outcome.ts";
 import { type OutsideKill, outsideKillText } from "../../model/outside-kills.ts";
 import type { Plan } from "../../model/plan.ts";
 import { qualifiersField, type ValueQualifier } from "../../model/qualifiers.ts";
+import { type ExceededLimit, limitText } from "../../model/request-limits.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { waive } from "../../policy/waivers.ts";
@@ -29,7 +30,7 @@ const KINDS = { met: "pass", missed: "threshold", inconclusive: "inconclusive" }
 /**
  * Returns the verdict with the threshold results added and its outcome updated. A result that `isStalled` attributes to
  * the host is inconclusive. `metrics` supply the caveats of the measured values. `isSlowed` says that the build has the
- * race detector. A miss stands despite `kills`, but names them.
+ * race detector. A miss stands despite `kills`, but names them. One for which `limitOf` finds a limit is inconclusive.
  */
 export function gate(
   verdict: Verdict,
@@ -38,11 +39,12 @@ export function gate(
   metrics: readonly Metric[] = [],
   isSlowed = false,
   kills: readonly OutsideKill[] = [],
+  limitOf: (result: ThresholdResult) => ExceededLimit | undefined = () => undefined,
 ): Verdict {
   if (results.length === 0) return verdict;
   const checked = results.map((result) => {
     const qualifiers = metrics.find(({ name }) => name === result.figure)?.qualifiers;
-    return concludeThreshold(result, { isStalled: isStalled(result), isSlowed, qualifiers });
+    return concludeThreshold(result, { isStalled: isStalled(result), isSlowed, qualifiers, limit: limitOf(result) });
   });
   const evidence = checked.map(({ evidence: one }) =>
     one.kind === "threshold" && kills.length > 0 ? withSuffix(one, `, but ${outsideKillText(kills)}`) : one,
@@ -55,14 +57,18 @@ interface Circumstances {
   /** The build has the race detector. */
   readonly isSlowed?: boolean;
   readonly qualifiers?: readonly ValueQualifier[] | undefined;
+  /** The limit of the store whose refusals explain a miss. */
+  readonly limit?: ExceededLimit | undefined;
 }
 
-/** A threshold's final result and its evidence. A miss is waived if a stalled host or a slowed build explains it. */
+/** A threshold's final result and its evidence. A miss is waived if the circumstances explain it. */
 export function concludeThreshold(
   result: ThresholdResult,
-  { isStalled = false, isSlowed = false, qualifiers }: Circumstances = {},
+  { isStalled = false, isSlowed = false, qualifiers, limit }: Circumstances = {},
 ): { readonly result: ThresholdResult; readonly evidence: Evidence } {
-  if (isSlowed && result.verdict === "missed" && result.beyondTiming !== true) return missedWhenSlowed(result);
+  if (limit !== undefined) return missedBecause(result, "oversized-requests", `requests exceeded ${limitText(limit)}`);
+  if (isSlowed && result.verdict === "missed" && result.beyondTiming !== true)
+    return missedBecause(result, "race-detector", "the race detector slows the store down");
   if (result.verdict === "missed" && result.cpuLimit !== undefined) return missedWhenThrottled(result, result.cpuLimit);
   const evidence = thresholdEvidence(result);
   const isMissedInStalls = result.verdict === "missed" && result.onlyInStalls === true;
@@ -91,12 +97,15 @@ function missedWhenThrottled(result: ThresholdResult, cores: number): ReturnType
   };
 }
 
-function missedWhenSlowed(result: ThresholdResult): ReturnType<typeof concludeThreshold> {
+function missedBecause(
+  result: ThresholdResult,
+  waiver: WaiverName,
+  reason: string,
+): ReturnType<typeof concludeThreshold> {
   const evidence = thresholdEvidence(result);
-  const reason = "the race detector slows the store down";
   return {
     result: { ...result, verdict: "inconclusive", reason },
-    evidence: waive("race-detector", withSuffix(evidence, `, but ${reason}`)),
+    evidence: waive(waiver, withSuffix(evidence, `, but ${reason}`)),
   };
 }
 

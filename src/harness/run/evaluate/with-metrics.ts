@@ -10,6 +10,7 @@ import { formatCount, formatDuration, formatShare, plural } from "../../model/fo
 import { ABOUT_RUN, about, type Evidence } from "../../model/outcome.ts";
 import { outsideKills } from "../../model/outside-kills.ts";
 import { hasRaceDetector, type Plan } from "../../model/plan.ts";
+import type { ExceededLimit } from "../../model/request-limits.ts";
 import { roundTripWarning } from "../../model/round-trip-warning.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
@@ -21,6 +22,7 @@ import { afterInterrupt, beforeEnd, gate } from "./gate.ts";
 import { relistWarnings, unansweredListWarnings, withListAdvice } from "./list-warnings.ts";
 import { missWarnings } from "./misses.ts";
 import { lateRestartWarnings } from "./outside-restarts.ts";
+import { limitBehindMiss } from "./refusals.ts";
 import { isExplainedByStall, stabilityWarnings } from "./stability.ts";
 
 interface MeasuredRun {
@@ -29,6 +31,8 @@ interface MeasuredRun {
   readonly events: readonly RunEvent[];
   readonly samples: Samples;
   readonly electionTimeoutMs: number;
+  /** The limits under which the store may refuse requests. Default: none. */
+  readonly exceededLimits?: readonly ExceededLimit[] | undefined;
   /** The warnings about the parts of the plan that its checks do not cover. Default: none. */
   readonly unchecked?: readonly Evidence[];
   /** Whether the run goes on or was killed. Default: false. */
@@ -64,6 +68,7 @@ export function withMetrics(checked: Verdict, run: MeasuredRun, measured: Sample
     results.length === 0 ? [] : metricsOf(measured, checked),
     hasRaceDetector(plan.target),
     outsideKills(events),
+    (result) => limitBehindMiss(result, run.exceededLimits ?? [], measured, checked),
   );
 }
 

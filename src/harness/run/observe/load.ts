@@ -14,6 +14,7 @@ import { AppObserver } from "../../apps/run/observer.ts";
 import { RESTARTED, restartsEvent } from "../../checks/restarted.ts";
 import type { Cluster, ClusterMember, LaunchedCluster, SpareMember } from "../../cluster/cluster.ts";
 import { initialMemberNames } from "../../cluster/cluster.ts";
+import { ExternalCluster } from "../../cluster/external-cluster.ts";
 import { FaultController } from "../../faults/controller.ts";
 import type { LoadProgressSource } from "../../faults/impact.ts";
 import type { InjectionOptions } from "../../faults/injection.ts";
@@ -33,7 +34,7 @@ import { deniedChecks, type RunEvent } from "../../model/events.ts";
 import { formatCount, formatDuration, formatRate } from "../../model/format.ts";
 import { isExternal, isIdle, type Phase, type Plan, type PlannedFault, roleOf, SNAPSHOT } from "../../model/plan.ts";
 import { isRaftGroup } from "../../model/roles.ts";
-import { traitsOf } from "../../model/store-traits.ts";
+import { declares, traitsOf } from "../../model/store-traits.ts";
 import { requestTimeoutMsOf } from "../../plan/effective-settings.ts";
 import { Availability } from "../../policy/availability.ts";
 import type { Registry } from "../../registry.ts";
@@ -53,6 +54,7 @@ import type { LogWatch } from "./logged-failures.ts";
 import { compareMetadata } from "./metadata.ts";
 import { FaultsOnDemand, type InjectedFault } from "./on-demand.ts";
 import { awaitRetransmissions, awaitStreams, recoveryMsOf, verifyRecovery } from "./recovery.ts";
+import { watchReplacements } from "./replacements.ts";
 import { RestoreRecorder } from "./restore.ts";
 import { ServerMeter, type ServerReadings } from "./server-meter.ts";
 import { lateWrites, settle } from "./settle.ts";
@@ -239,7 +241,7 @@ function requestDumps({ cluster, journal, logs }: LoadContext, { recorder }: Loa
     if (cluster.launched?.dumpAtStop?.(member)) logs?.expectDump(member);
 }
 
-/** Records leaders, snapshot transfers and members that have caught up, until `signal` aborts. */
+/** Records leaders, snapshot transfers and members that have caught up or been replaced, until `signal` aborts. */
 async function watchMembers(
   { plan, cluster, journal: { nowNs }, recordsSnapshots, maxRate }: LoadContext,
   availability: Availability,
@@ -254,7 +256,9 @@ async function watchMembers(
   const role = roleOf(plan.target);
   const usesRevisions = role?.mayLose !== undefined && !isRaftGroup(role);
   const positions = usesRevisions ? { appliedIndexes: () => cluster.revisions() } : cluster;
+  const mayBeReplaced = cluster instanceof ExternalCluster && !declares(plan.target, "backend-member-ids");
   await Promise.all([
+    mayBeReplaced && watchReplacements({ cluster, nowNs, record }, signal),
     watchLeaders({ cluster, nowNs, record, isReplaced, isSparing: maxRate !== undefined, signal }),
     watchCatchUp({ cluster: positions, availability, record, clock: nodeClock, nowNs }, signal),
     awaitsSnapshot && cluster.launched !== null && watchSnapshots({ cluster: cluster.launched, nowNs, record, signal }),

@@ -72,6 +72,7 @@ export const EVENT: Format<StoredEvent> = format(
     ofMember.extend({ kind: z.literal("snapshot-sent"), to: text.optional() }),
     ofMember.extend({ kind: z.literal("member-added"), isLearner: z.boolean() }),
     ofMember.extend({ kind: z.enum(["member-promoted", "member-removed"]) }),
+    ofMember.extend({ kind: z.literal("member-replaced"), formerId: text, memberId: text }),
     ofFault.extend({
       kind: z.literal("fault-injected"),
       members: texts,
