@@ -3,7 +3,7 @@
 import { durationError, parseDurationMs } from "../../base/duration.ts";
 import { nearest } from "../../base/nearest.ts";
 import { sum } from "../../base/sum.ts";
-import { reachedCpuLimit } from "../model/cores.ts";
+import { cpuLimitOf, type ReachedCpuLimit, reachedCpuLimit } from "../model/cores.ts";
 import { formatCount } from "../model/format.ts";
 import {
   HEALTHY,
@@ -254,7 +254,7 @@ export function evaluateRunThresholds(
       return isMissedOnlyInStalls(result, population) ? { ...result, onlyInStalls: true } : result;
     }
     if (isMissedOnlyInThrottling(plain, population))
-      return { ...plain, onlyInStalls: true, ...reachedCpuLimit(samples.environment) };
+      return { ...plain, onlyInStalls: true, ...limitBehindStalls(samples) };
     if (plain.verdict === "missed" && isBeyondTiming(plain, scope)) return { ...plain, beyondTiming: true };
     if (plain.value === null && needsMissingMetrics(plain.figure, samples)) {
       const reason = `/metrics failed on ${listText((samples.withoutMetrics ?? []).map((name) => `member ${name}`))}`;
@@ -355,6 +355,13 @@ function isMissedOnlyInStalls(result: ThresholdResult, { latency: { outsideStall
   const { measure = "" } = splitMetricName(result.figure) ?? {};
   const latencyNs = outsideStalls.latenciesNs[measure];
   return latencyNs === undefined || meetsThreshold(result, latencyNs ?? Number.POSITIVE_INFINITY);
+}
+
+/** Empty if others took the CPU before the run reached a limit, so that a higher one would not help. */
+function limitBehindStalls({ starvation = [], cpuSaturation = [], environment }: Samples): Partial<ReachedCpuLimit> {
+  const isThrottled = starvation.some(({ cause }) => cause === "throttling");
+  const isAtLimit = cpuSaturation.length > 0 && cpuLimitOf(environment) !== null;
+  return isThrottled || isAtLimit ? reachedCpuLimit(environment) : {};
 }
 
 /** Throttling only lowers a throughput, so it explains no miss of an upper limit. */

@@ -1,6 +1,7 @@
 /**
- * Estimates the throughput that a store may have reached if the host's CPU quota had not throttled the run. A backlog
- * raises the throughput after a stall, so unlike a latency, a throughput gets no allowance for the aftermath.
+ * Estimates the throughput that a store may have reached if the host had not throttled the run, by a CPU quota or by
+ * giving most of its CPU to others. A backlog raises the throughput after a stall, so unlike a latency, a throughput
+ * gets no allowance for the aftermath.
  */
 import { assert } from "../../base/assert.ts";
 import { sum } from "../../base/sum.ts";
@@ -21,7 +22,7 @@ interface Counts {
 }
 
 export interface ThrottledRun {
-  /** The throttling that counts as a stall of the host, which leaves out that by the members' own use of the quota. */
+  /** The throttling that counts as a stall of the host, which leaves out that by the members' own use of the CPU. */
   readonly throttled: SpanSet;
   readonly phases: readonly TimedPhase[];
 }

@@ -53,8 +53,8 @@ export interface RequestSummary {
   /** Successes per second, by completion time. Releases up to 4da1c54c counted them by their scheduled start. */
   readonly perSecond: number;
   /**
-   * An estimate of the highest `perSecond` without the host's CPU quota; null if the run shows no bound. Absent unless
-   * that quota stalled the interval, and up to 0.7.0.
+   * An estimate of the highest `perSecond` without the host's CPU quota or its other programs; null if the run shows no
+   * bound. Absent unless one of those stalled the interval, and up to 0.7.0.
    */
   readonly unthrottledPerSecond?: number | null;
   /** Present if faults were active for all of the summarized time. Absent up to 0.5.0. */

@@ -147,11 +147,11 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
       "A threshold was missed or could not be decided, and faultline measured a [stall of the host](../guide/verdicts.md#stalls-of-the-host). The waiver applies to these thresholds:",
     cases: [
       "A threshold on a latency, on `degradation` or on `elections-without-fault`.",
-      "A threshold that sets a minimum for `throughput`, but only if the stall was throttling by the host's CPU quota, which may be [hidden from the container](metrics.md#a-cpu-limit).",
+      "A threshold that sets a minimum for `throughput`, but only if the run was throttled: by the host's CPU quota, which may be [hidden from the container](metrics.md#a-cpu-limit), or because other programs or the hypervisor took at least half of the host's CPU.",
     ],
     limits: [
       "A latency threshold still fails if it is also missed without the requests that ran during a stall or in the backlog after a stall.",
-      `A throughput threshold still fails if at least ${percent(UNTHROTTLED_SHARE_MIN)} of the load ran without throttling, and the throughput of that part was below the minimum too. Time in which the members themselves used up the CPU quota counts as time without throttling. A hidden quota is taken to be the CPU that the run received.`,
+      `A throughput threshold still fails if at least ${percent(UNTHROTTLED_SHARE_MIN)} of the load ran without throttling, and the throughput of that part was below the minimum too. Time in which the members themselves used up the CPU quota counts as time without throttling. A hidden quota, or the share of a busy host, is taken to be the CPU that the run received.`,
       "A throughput threshold still fails if an open-loop phase schedules too few requests to reach the minimum.",
       "A throughput threshold still fails if the store rejects so many requests, for a reason other than overload, that it cannot reach the minimum.",
       "A throughput threshold still fails if the plan itself limits the CPU with `resources.cpus`.",

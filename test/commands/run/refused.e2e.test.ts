@@ -34,6 +34,7 @@ test("puts that are too large are inconclusive, with the reason in the head of t
     /^ {2}WARNING {2}None of \d+ requests succeeded in phase "only"; most frequent error: .*request is too large$/m,
   );
   assert.match(stdout, /^ {2}INCONCLUSIVE {2}linearizable: No linearizable operation of the load succeeded/m);
+  assert.match(stdout, /^next +Raise the limit that the summary names/m);
   const page = readFileSync(join(place.runs()[0] as string, "report.html"), "utf8");
   assert.ok(page.includes("request is too large"));
   assert.ok(page.indexOf("request is too large") < page.indexOf('class="tiles"'));

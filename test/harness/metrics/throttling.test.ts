@@ -19,7 +19,7 @@ const THRESHOLD = "request.run.throughput > 270/s";
 /** Of the 30 s of load at 300/s, the first `seconds` are a stall of the host. */
 function stalled(seconds: number, store: Scenario, cause = "throttling"): Scenario {
   const starvation = [{ startNs: 0, endNs: seconds * SECOND, resource: "cpu", cause }];
-  return { ...store, machine: MACHINE, load: { starvation } };
+  return { ...store, machine: MACHINE, load: { starvation, cpuWithheld: cause === "throttling" ? starvation : [] } };
 }
 
 const THROTTLED = stalled(30, FALLS_BEHIND);
@@ -73,7 +73,7 @@ test("throttling excuses no rejected requests", () => {
   assert.equal(gated(rejecting, THRESHOLD).verdict, "missed");
 });
 
-test("no other stall excuses a throughput, nor does throttling beside the plan's own CPU limit", () => {
+test("a stall that withholds no CPU excuses no throughput, nor does throttling beside the plan's own CPU limit", () => {
   assert.equal(gated(stalled(30, FALLS_BEHIND, "neighbours"), THRESHOLD).verdict, "missed");
   assert.equal(gated({ ...THROTTLED, resources: { ...PLAN.resources, cpus: 0.1 } }, THRESHOLD).verdict, "missed");
 });
@@ -158,4 +158,15 @@ test("the low rates at the start of a ramp do not count against the store", () =
 
 test("the requests that a throttled load generator did not send do not count against the store", () => {
   assert.equal(estimateOf({ kind: "open", ratePerSecond: 100 }, 10, {}, 500), 100);
+});
+
+test("a crowded host excuses a throughput too, but a limit that the run did not reach is not named", () => {
+  const starvation = [{ startNs: 0, endNs: 30 * SECOND, resource: "cpu", cause: "neighbours" }];
+  const resultWith = (cpuSaturation) => {
+    const load = { starvation, cpuWithheld: starvation, cpuSaturation };
+    const { verdict, evidence, cpuLimit } = gated({ ...FALLS_BEHIND, machine: MACHINE, load }, THRESHOLD);
+    return [verdict, evidence.cause, cpuLimit];
+  };
+  assert.deepEqual(resultWith([]), ["inconclusive", "host-stall", undefined]);
+  assert.deepEqual(resultWith(starvation), ["inconclusive", "host-stall", 0.25]);
 });

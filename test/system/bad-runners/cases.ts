@@ -77,7 +77,11 @@ export function allCases(other: string): readonly Case[] {
     throttledRun(other, "visible-quota", /Raise the host's CPU limit of 0.25 cores/),
     throttledRun(other, "hidden-quota", HIDDEN_LIMIT),
     throttledRun(other, "uncounted-quota", HIDDEN_LIMIT),
-    ...Object.keys(QUOTA_RUNNERS).flatMap((runner) => [slowRun("burning", runner), slowRun("sleeping", runner)]),
+    throttledRun(other, "crowded-visible-quota", /host-stall/),
+    throttledRun(other, "crowded-hidden-quota", /host-stall/),
+    ...Object.keys(QUOTA_RUNNERS).map((runner) => slowRun("burning", runner)),
+    // Beside busy neighbours, even a store that mostly sleeps may wait for a core.
+    ...Object.entries(QUOTA_RUNNERS).flatMap(([name, { disturb }]) => (disturb ? [] : slowRun("sleeping", name))),
   ];
 }
 

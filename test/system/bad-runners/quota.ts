@@ -29,14 +29,20 @@ export function whyNoQuota(): string | null {
   }
 }
 
-/** The quota is on the parent of the command's cgroup, like that of a task with several containers. */
-export function createQuota(cores: number, sight: Sight): Quota {
+/**
+ * The quota is on the parent of the command's cgroup, like that of a task with several containers. Unless the host
+ * `isShared`, a high weight keeps other programs from taking what the quota allows.
+ */
+export function createQuota(cores: number, sight: Sight, isShared = false): Quota {
   const parent = mkdtempSync(join(ROOT, "faultline-quota-"));
   const child = join(parent, "container");
   const settings = IS_V1
-    ? { "cpu.cfs_period_us": PERIOD_US, "cpu.cfs_quota_us": cores * PERIOD_US, "cpu.shares": 100_000 }
-    : { "cpu.max": `${cores * PERIOD_US} ${PERIOD_US}`, "cpu.weight": 10_000, "cgroup.subtree_control": "+cpu" };
-  // The high weight keeps other programs from taking what the quota allows.
+    ? { "cpu.cfs_period_us": PERIOD_US, "cpu.cfs_quota_us": cores * PERIOD_US, "cpu.shares": isShared ? 1024 : 100_000 }
+    : {
+        "cpu.max": `${cores * PERIOD_US} ${PERIOD_US}`,
+        "cpu.weight": isShared ? 100 : 10_000,
+        "cgroup.subtree_control": "+cpu",
+      };
   for (const [name, value] of Object.entries(settings)) writeFileSync(join(parent, name), String(value));
   mkdirSync(child);
   const enter = shell(`echo $$ > ${child}/cgroup.procs`);

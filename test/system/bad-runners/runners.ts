@@ -40,12 +40,16 @@ export const RUNNERS = {
   "slow-disk": { wrapper: SLOW_SYNCS.split(" ") },
 } satisfies Record<string, Runner>;
 
-/** The runners for thresholds on throughput, which only a quota excuses. */
+const CROWDED: Runner = { wrapper: ON_TWO_CORES, disturb: (_command, _folder, ended) => keepCoresBusy(ended, 6) };
+
+/** The runners for thresholds on throughput, which only a quota or a crowded host excuses. */
 export const QUOTA_RUNNERS = {
   "no-quota": {},
   "visible-quota": { quota: "visible" },
   "hidden-quota": { quota: "hidden" },
   "uncounted-quota": { quota: "hidden-uncounted" },
+  "crowded-visible-quota": { ...CROWDED, quota: "visible" },
+  "crowded-hidden-quota": { ...CROWDED, quota: "hidden" },
 } satisfies Record<string, Runner>;
 
 /**
@@ -59,8 +63,10 @@ export async function runOn(
   signal: AbortSignal,
 ): Promise<number | null> {
   if (runner.quota === undefined) return runWrapped(runner, args, folder, signal);
-  const { wrapper, remove } = createQuota(QUOTA_CORES, runner.quota);
-  return runWrapped({ ...runner, wrapper }, args, folder, signal).finally(remove);
+  const { wrapper, remove } = createQuota(QUOTA_CORES, runner.quota, runner.disturb !== undefined);
+  return runWrapped({ ...runner, wrapper: [...wrapper, ...(runner.wrapper ?? [])] }, args, folder, signal).finally(
+    remove,
+  );
 }
 
 async function runWrapped(
@@ -92,10 +98,10 @@ async function runWrapped(
   return code;
 }
 
-async function keepCoresBusy(ended: AbortSignal): Promise<void> {
+async function keepCoresBusy(ended: AbortSignal, count = 2): Promise<void> {
   // Linux shares the CPU between sessions, so each neighbour has its own. It also ends if this process dies.
   const [program, ...args] = [...ON_TWO_CORES, "sh", "-c", "while kill -0 $PPID; do :; done"];
-  const neighbours = Array.from({ length: 2 }, () => spawn(program, args, { stdio: "ignore", detached: true }));
+  const neighbours = Array.from({ length: count }, () => spawn(program, args, { stdio: "ignore", detached: true }));
   await once(ended, "abort");
   for (const neighbour of neighbours) neighbour.kill("SIGKILL");
 }

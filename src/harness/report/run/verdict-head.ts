@@ -1,5 +1,6 @@
 /** The head of a run's result, which the terminal, Markdown and the run's page share. */
 import { findingLines } from "../../checks/findings.ts";
+import { MEASURES, measureOf } from "../../metrics/measures.ts";
 import { divergenceLines } from "../../model/divergence.ts";
 import { failureText } from "../../model/failure.ts";
 import { clip, plural } from "../../model/format.ts";
@@ -113,7 +114,10 @@ function thresholdLines(threshold: ThresholdResult, { waived }: Evidence): reado
   if (waived?.by !== "stalled-metric" || threshold.cpuLimit !== undefined) return [thresholdSentence(threshold)];
   const { reason: _stall, ...measured } = threshold;
   if (measured.value === null) return [];
-  const reason = "too few samples missed the limit outside the host's stalls";
+  const reason =
+    measureOf(measured.figure) === MEASURES.throughput
+      ? "the run lacked CPU that the host gave to others"
+      : "too few samples missed the limit outside the host's stalls";
   return [thresholdSentence(measured.onlyInStalls ? { ...measured, reason } : measured)];
 }
 

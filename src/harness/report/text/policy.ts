@@ -10,9 +10,15 @@ import { redact } from "../../secrets/known.ts";
 
 const CAUSES_MAX = 2;
 const NAMES_MAX = 3;
-/** A run that ends for one of these causes skips its remaining load and its final reads. */
-const EARLY_ENDS: readonly DoubtCause[] = ["near-quota", "flag-refused", "ended-early", "preload-failed"];
-const EFFECTS_OF_EARLY_END: readonly DoubtCause[] = ["missing-data", "nothing-to-check", "too-few-samples"];
+/** With one of these causes, the store did not get all of the load: the run ended early, or it refused the requests. */
+const CAUSES_OF_LOST_LOAD: readonly DoubtCause[] = [
+  "near-quota",
+  "ended-early",
+  "preload-failed",
+  "flag-refused",
+  "request-limit",
+];
+const EFFECTS_OF_LOST_LOAD: readonly DoubtCause[] = ["missing-data", "nothing-to-check", "too-few-samples"];
 /** The characters for what a waiver names. A hunt has many waivers, which must leave the screen to its findings. */
 const NAMES_ROOM = { alone: 160, amongOthers: 75 } as const;
 
@@ -163,12 +169,12 @@ function excusedText({ fault, otherFaults, isFloorChecked }: ExcusingFaults, req
 
 /**
  * The causes of an INCONCLUSIVE outcome. Doubts beside a failure, an error or a signal usually follow from it, so their
- * causes would only distract. So would what an early end has left undone.
+ * causes would only distract. So would what a lost load has left unchecked.
  */
 function allCausesOf({ reasons }: Outcome): readonly DoubtCause[] {
   if (reasons.some(({ kind }) => kind !== "inconclusive")) return [];
   const causes = [...new Set(reasons.flatMap(({ cause }) => cause ?? []))];
-  const effects = causes.some((cause) => EARLY_ENDS.includes(cause)) ? EFFECTS_OF_EARLY_END : [];
+  const effects = causes.some((cause) => CAUSES_OF_LOST_LOAD.includes(cause)) ? EFFECTS_OF_LOST_LOAD : [];
   return causes.filter((cause) => !effects.includes(cause));
 }
 

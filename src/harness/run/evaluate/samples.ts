@@ -133,7 +133,7 @@ function minRttMsBetween(plan: Plan, one: string, other: string): number {
 
 /** What a run's metrics need besides its history, as plain data. */
 export interface Measurements
-  extends Omit<HostReadings, "hiddenCpuLimit">,
+  extends Omit<HostReadings, "hiddenCpuLimit" | "cpuWithheld">,
     Omit<RunFacts, keyof HostReadings>,
     Pick<Samples, "outsideRestarts"> {
   readonly server: ServerSamples;
@@ -150,8 +150,8 @@ export function measurementsOf(
   const electionTimeoutNs = electionTimeoutMsOf(plan, registry) * 1e6;
   const recoveryNs = RECOVERY_ELECTIONS * electionTimeoutNs;
   const members = initialMemberNames(subject.cluster);
-  // Members with a CPU limit of their own may be slow because of that, whatever the host's quota does.
-  const throttled = plan.resources.cpus === null ? starvation.filter(({ cause }) => cause === "throttling") : [];
+  // Members with a CPU limit of their own may be slow because of that, whatever the host withholds.
+  const throttled = plan.resources.cpus === null ? load.cpuWithheld : [];
   return {
     run,
     command,

@@ -4,13 +4,17 @@ import { disruptionsOf } from "../../checks/liveness/disruptions.ts";
 import { type Cluster, initialMemberNames } from "../../cluster/cluster.ts";
 import { StarvationMeter } from "../../host/starvation-meter.ts";
 import { type ClusterPids, waitCounters } from "../../host/wait-counters.ts";
+import type { Span } from "../../metrics/intervals.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Environment, Samples, Starvation } from "../../model/samples.ts";
 import type { Journal } from "../journal.ts";
 import { WaitMeter } from "./wait-meter.ts";
 
 export type HostReadings = Required<Pick<Samples, "starvation" | "cpuSaturation">> &
-  Pick<Environment, "hiddenCpuLimit">;
+  Pick<Environment, "hiddenCpuLimit"> & {
+    /** See `WaitMeter.withheld`. */
+    readonly cpuWithheld: readonly Span[];
+  };
 
 interface MeteredRun {
   readonly plan: Plan;
@@ -58,6 +62,7 @@ export class HostMeter {
     return {
       starvation: this.#waits.starvation([...this.#delays.found, ...workerDelays], faults),
       cpuSaturation: this.#waits.saturated,
+      cpuWithheld: this.#waits.withheld,
       ...(hiddenCpuLimit !== undefined && { hiddenCpuLimit }),
     };
   }

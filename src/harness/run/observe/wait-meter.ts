@@ -16,12 +16,14 @@ import { type Throttler, throttlerOf } from "./throttler.ts";
 const WINDOW_MS = 500;
 /** The share of the cpuset from which other programs, or the hypervisor, can be the reason for a wait. */
 const TAKEN_SHARE_MIN = 0.25;
+/** The share of the cpuset from which they can also be the reason for a low throughput, as a quota can. */
+const CROWDED_SHARE_MIN = 0.5;
 /** A process is starved when it waits for this share of the time. One that hangs is asleep, and does not wait. */
 const WAIT_SHARE_MIN = 0.5;
 /** Members that use this share of the cores that the run can have are themselves the reason why CPU is short. */
 const OWN_CPU_SHARE = 0.7;
 /**
- * While a quota throttles, the members' share is taken over this many windows. A small quota leaves one window only a
+ * While CPU is withheld, the members' share is taken over this many windows. A small quota leaves one window only a
  * dozen ticks of CPU time, in which the shares of a frugal store and of a greedy one overlap.
  */
 const SHARE_WINDOWS = 6;
@@ -68,6 +70,9 @@ export class WaitMeter {
   readonly #hiddenTotals = { seconds: 0, runSeconds: 0 };
   /** The latest windows of the current throttling. */
   #throttledWindows: readonly { readonly memberSeconds: number; readonly availableSeconds: number }[] = [];
+  /** The periods in which the host was crowded, and the latest windows of the current one. */
+  readonly #crowded: { readonly frugal: Span[]; readonly greedy: Span[] } = { frugal: [], greedy: [] };
+  #crowdedWindows: readonly CpuUse[] = [];
   /** The time in which the run reached the limit that faultline can see. */
   #atVisibleLimitSeconds = 0;
   #runQueueSeconds: ReadonlyMap<number, number> = new Map();
@@ -91,6 +96,17 @@ export class WaitMeter {
     const { seconds, runSeconds } = this.#hiddenTotals;
     if (seconds <= this.#atVisibleLimitSeconds) return undefined;
     return Number((runSeconds / seconds).toFixed(2));
+  }
+
+  /**
+   * The periods in which the host withheld CPU that would have raised the throughput: a quota throttled the run, or
+   * others crowded it out. On a crowded host, a run waits for a core instead of for its quota, so little throttling
+   * shows. Leaves out the periods in which the members used up what the run could have.
+   */
+  get withheld(): readonly Span[] {
+    const ownWork = new SpanSet([...this.#ownWork.cpu, ...this.#crowded.greedy]);
+    const throttled = (this.#found.get("throttling") ?? []).flatMap((period) => ownWork.gapsIn(period));
+    return new SpanSet([...throttled, ...this.#crowded.frugal]).spans;
   }
 
   /**
@@ -150,17 +166,25 @@ export class WaitMeter {
     const runSeconds = after.runSeconds - before.runSeconds;
     // The members' total falls when one of them exits.
     const memberSeconds = Math.max(0, after.memberSeconds - before.memberSeconds);
-    const { isSaturated, isOwnWork } = this.#shortage({ seconds, runSeconds, memberSeconds }, throttler);
+    const use = { seconds, runSeconds, memberSeconds };
+    const { isSaturated, isOwnWork } = this.#shortage(use, throttler);
     if (isSaturated) extend(this.#saturated, window);
     if (isOwnWork) extend(this.#ownWork.cpu, window);
     if (rate("memberWrittenBytes") >= OWN_BYTES_PER_SECOND)
       extend(this.#ownWork.disk, { ...window, endNs: window.endNs + WRITEBACK_NS });
 
     const takenCoresMin = TAKEN_SHARE_MIN * counters.cpusetCores;
-    const hasNeighbours = rate("busySeconds") - rate("runSeconds") >= takenCoresMin;
-    if (!hasNeighbours || hasCpuLimit) this.#runQueueSeconds = new Map();
-    else if (this.#longestWaitSeconds() >= WAIT_SHARE_MIN * seconds) add("cpu", "neighbours");
+    const neighbourCores = rate("busySeconds") - rate("runSeconds");
+    const readsWaits = neighbourCores >= takenCoresMin && !hasCpuLimit;
+    if (!readsWaits) this.#runQueueSeconds = new Map();
+    const waitsForNeighbours = readsWaits && this.#longestWaitSeconds() >= WAIT_SHARE_MIN * seconds;
+    if (waitsForNeighbours) add("cpu", "neighbours");
     if (rate("stolenSeconds") >= takenCoresMin) add("cpu", "steal");
+    // A load generator that waits lowers the throughput too, and its wait is known from the first window on.
+    const isDelayed = waitsForNeighbours || rate("ownWaitSeconds") >= WAIT_SHARE_MIN;
+    const takenCores = (isDelayed ? neighbourCores : 0) + rate("stolenSeconds");
+    if (takenCores >= CROWDED_SHARE_MIN * counters.cpusetCores) this.#addCrowded(window, use);
+    else this.#crowdedWindows = [];
     if (throttler !== null) add("cpu", "throttling");
     if (after.stoppedPids.some((pid) => before.stoppedPids.includes(pid))) add("cpu", "stop");
     // On saturated cores, a test sync is slow because its thread waits for one of them.
@@ -184,6 +208,14 @@ export class WaitMeter {
     const used = sum(windows.map((one) => one.memberSeconds));
     const available = sum(windows.map((one) => one.availableSeconds));
     return { isSaturated, isOwnWork: available > 0 && used >= OWN_CPU_SHARE * available };
+  }
+
+  /** On a crowded host, as under a hidden quota, what the run received is all that it could have. */
+  #addCrowded(window: Span, use: CpuUse): void {
+    this.#crowdedWindows = [...this.#crowdedWindows, use].slice(-SHARE_WINDOWS);
+    const used = sum(this.#crowdedWindows.map(({ memberSeconds }) => memberSeconds));
+    const received = sum(this.#crowdedWindows.map(({ runSeconds }) => runSeconds));
+    extend(this.#crowded[received > 0 && used >= OWN_CPU_SHARE * received ? "greedy" : "frugal"], window);
   }
 
   /** The longest that a process has waited for a core in this window; 0 unless the previous one was read too. */

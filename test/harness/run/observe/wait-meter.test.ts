@@ -1,6 +1,7 @@
 /** Which waits are the host's, on a simulated host of two cores whose counters grow at given rates for two seconds. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { lengthOf } from "../../../../src/harness/metrics/intervals.ts";
 import { SpanSet } from "../../../../src/harness/metrics/span-set.ts";
 import { starvationText } from "../../../../src/harness/model/starvation.ts";
 import { WaitMeter } from "../../../../src/harness/run/observe/wait-meter.ts";
@@ -30,7 +31,7 @@ const QUIET = {
 };
 const ALL = { startNs: 0, endNs: 2e9 };
 
-function measure(changes: Partial<typeof QUIET>) {
+function meterOf(changes: Partial<typeof QUIET>): WaitMeter {
   const host = { ...QUIET, ...changes };
   const clock = new ManualClock();
   const originMs = clock.monotonicMs();
@@ -59,6 +60,12 @@ function measure(changes: Partial<typeof QUIET>) {
   clock.advance(2000);
   meter.stop();
   assert.equal(clock.hasTimers, false);
+  return meter;
+}
+
+function measure(changes: Partial<typeof QUIET>) {
+  const host = { ...QUIET, ...changes };
+  const meter = meterOf(changes);
   return {
     stalls: starvationText(meter.starvation(host.delays, new SpanSet(host.faults))),
     saturated: meter.saturated,
@@ -152,6 +159,22 @@ test("without that count, only faultline's own long wait beside idle cores shows
     assert.deepEqual(measure({ ...UNCOUNTED, ...beyond }), { stalls: "", saturated: [] });
   }
   assert.equal(stallsOf({ ...UNCOUNTED, stolen: 1.3 }), "CPU taken by the hypervisor for 2.0 s");
+});
+
+test("a host that others crowd withholds CPU as a quota does, unless the members use up what the run gets", () => {
+  const withheldSeconds = (changes: Partial<typeof QUIET>): number => lengthOf(meterOf(changes).withheld) / 1e9;
+  // The run gets too little to reach its quota. The first window has no earlier reading of the waits.
+  const crowded = { members: 0.12, harness: 0.08, others: 1.8, waiting: 3, usableCores: 0.25 };
+  assert.equal(withheldSeconds(crowded), 1.5);
+  assert.equal(withheldSeconds({ ...crowded, usableCores: 2 }), 1.5);
+  assert.equal(withheldSeconds({ ...crowded, throttled: 0.6 }), 2);
+  assert.equal(withheldSeconds({ stolen: 1.1, members: 0.3 }), 2);
+  assert.equal(withheldSeconds({ ...crowded, waiting: 0.4 }), 0);
+  assert.equal(withheldSeconds({ ...crowded, waiting: 0.4, ownWait: 0.9 }), 2);
+  assert.equal(withheldSeconds({ ...crowded, others: 0.9 }), 0);
+  const greedy = { ...crowded, members: 0.17, harness: 0.01 };
+  assert.equal(withheldSeconds(greedy), 0);
+  assert.equal(withheldSeconds({ ...greedy, throttled: 0.6 }), 0.5);
 });
 
 test("a stop counts only outside faults", () => {
