@@ -167,6 +167,10 @@ export function hasNoSpaceAlarm(statusErrors: readonly string[]): boolean {
   return statusErrors.some((text) => text.includes("NOSPACE"));
 }
 
+export function isLearnerRefusal(reason: string): boolean {
+  return reason.endsWith(ETCD_MESSAGES.notForLearner);
+}
+
 export function isCompacted(reason: string): boolean {
   return classifyError(reason) === "compacted";
 }

@@ -15,6 +15,7 @@ import {
   classifyError,
   isBackpressure,
   isCompacted,
+  isLearnerRefusal,
   isRefusal,
   isStreamReset,
   isTimeout,
@@ -44,6 +45,8 @@ export interface ErrorContext {
   readonly disruptions: Disruptions;
   /** The members whose errors count. Any other belongs to the cluster only while a fault is active. */
   readonly members: readonly string[];
+  /** The external members that an operator has replaced. A new member may be a learner at first. Default: none. */
+  readonly replaced?: readonly string[];
   readonly deadlineNs: number;
   /** Whether the plan sets a quota, so that writes may be rejected for lack of space. */
   readonly hasQuota: boolean;
@@ -333,6 +336,8 @@ class Series {
       this.addChecked(isExcusable ? "excusable" : result, count, startNs, endNs);
     } else if (classifyError(result.reason) === "no-space" && !needsSpace({ ...this.#source, ...result })) {
       this.addChecked({ ...result, cause: "defect" }, count, startNs, endNs);
+    } else if (isLearnerRefusal(result.reason) && this.#context.replaced?.includes(this.#source.member)) {
+      this.addChecked({ ...result, cause: "unavailable" }, count, startNs, endNs);
     } else if (!this.#isExplained(result, { startNs, endNs })) {
       const limit = limitBehind(result.reason, sourceOf(this.#source), this.#context.exceededLimits);
       this.addChecked(limit === undefined ? result : { ...result, limit }, count, startNs, endNs);

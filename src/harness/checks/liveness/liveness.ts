@@ -191,6 +191,7 @@ function advance(run: LivenessHistory, options: LivenessOptions, epoch: Epoch) {
     allowances: options,
     disruptions,
     members: pastAndFinalMembers(header.members, events),
+    replaced: events.flatMap((event) => (event.kind === "member-replaced" ? event.member : [])),
     deadlineNs: options.deadlineMs * 1e6,
     stalls,
     promptWrites: new PromptWrites(operations, options.deadlineMs * 1e6, carried?.promptSlots),
