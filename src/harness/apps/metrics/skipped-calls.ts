@@ -15,7 +15,7 @@ const PERIOD_MIN_NS = 20e6;
 const SKIPS_MIN = 2;
 const SKIPS_MAX = 10_000;
 
-export interface Skip extends Span {
+interface Skip extends Span {
   readonly periodNs: number;
   readonly missingCalls: number;
 }
