@@ -4,7 +4,6 @@
  * follower, and also if many reads share one ReadIndex.
  */
 import { partitionPoint } from "../../base/partition-point.ts";
-import { sum } from "../../base/sum.ts";
 import { CLIENTS, type LinkFault } from "../model/consequence.ts";
 import type { RunEvent } from "../model/events.ts";
 import type { QuorumlessReads, Samples } from "../model/samples.ts";
@@ -139,9 +138,12 @@ function changesOf(event: RunEvent): readonly Change[] {
 function roundTripsNs(state: State, rttMsBetween: RttMsBetween): ReadonlyMap<string, number> {
   if (state.voters.size < 2 || state.opaque.size > 0) return new Map();
   const delays = state.changing.size > 0 ? [] : [...state.delays.values()];
-  const oneWayMs = (from: string, to: string): number =>
-    rttMsBetween(from, to) / 2 +
-    sum(delays.map(({ receivers, minDelayMs = 0 }) => (receivers[from]?.includes(to) ? minDelayMs : 0)));
+  // Several delays on one link need not add up: Shopify's proxy credits the time in one toxic's queue to the next.
+  const oneWayMs = (from: string, to: string): number => {
+    const ofFaults = delays.map(({ receivers, minDelayMs = 0 }) => (receivers[from]?.includes(to) ? minDelayMs : 0));
+    const all = [rttMsBetween(from, to) / 2, ...ofFaults].filter((ms) => ms > 0);
+    return all.length === 0 ? 0 : Math.min(...all);
+  };
   const roundTrips = new Map<string, number>();
   for (const member of state.known) {
     const peers = [...state.known].filter((peer) => peer !== member);

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { readPlan, readSamples } from "../../../src/harness/stored/run-files.ts";
 import { Workspace } from "../../support/faultline.ts";
+import { nightlyCases } from "../../support/nightly.ts";
 import { findReal } from "../../toxiproxy/servers.ts";
 
 const PLAN = `
@@ -45,4 +46,18 @@ test("with Shopify's proxy, a run passes but warns of each delay that was rounde
   assert.match(notes, /took 0 ms instead of 0\.4 ms; Shopify/);
   assert.match(notes, /the delay was 1 ms instead of 0\.3 ms/);
   assert.match(notes, /the delay was 1 ms instead of 1 ms \(± 0\.4 ms\)/);
+});
+
+test("a store that skips ReadIndex passes a load without writes, with a warning that a correct one does not get", async (t) => {
+  const place = new Workspace(`
+name: far
+seed: 1
+topology: { sites: [a, b, c], rtt: 100ms }
+phases: [{ name: steady, open: { ratePerSecond: 50 }, duration: 2s, mix: { get-linearizable: 1 } }]`);
+  t.after(() => place.remove());
+  for (const target of ["mutant:read-locally", ...nightlyCases("ts")]) {
+    const { code, stdout, stderr } = await place.run("--target", target).ended;
+    assert.equal(code, 0, stderr + stdout);
+    assert.equal(/too fast to have asked a quorum/.test(stdout.replace(/\s+/g, " ")), target !== "ts", stdout);
+  }
 });

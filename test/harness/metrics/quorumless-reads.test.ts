@@ -103,3 +103,7 @@ test("the count stops when one voter may be left, or a new member is in another'
   assert.equal(await counted(SITES, 1, [stepped(2, "n4", "changing")]), 200);
   assert.equal(await counted(SITES, 1, [{ kind: "cluster-lost", sinceNs: 4 * S, atNs: 5 * S }]), 400);
 });
+
+test("a fault's delay is not added to the topology's", async () => {
+  assert.deepEqual([await counted(SITES, 10, delay(5)), await counted(SITES, 1, delay(5))], [undefined, 1000]);
+});
