@@ -30,7 +30,7 @@ import { LOG_REACH_NS, type LogExcerpt } from "./logs.ts";
 import { surroundingsPlot } from "./surroundings-plot.ts";
 
 /** With the script and the style sheet that it needs, the section stays under 200 KB. */
-const SECTION_MAX_BYTES = 150_000;
+const SECTION_MAX_BYTES = 144_000;
 /** A smaller share of the surrounding operations is not worth its plot. */
 const SHARE_MIN = 0.01;
 const LISTED_MAX = 40;
