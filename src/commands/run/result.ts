@@ -2,12 +2,10 @@
 
 import { dirname } from "node:path";
 import { shellWords } from "../../base/shell-word.ts";
-import { sum } from "../../base/sum.ts";
 import { amendVerdict } from "../../harness/checks/verdict.ts";
 import { measureOf } from "../../harness/metrics/measures.ts";
 import { metricsOf, withTimeouts } from "../../harness/metrics/metrics.ts";
 import type { StopSignal } from "../../harness/model/events.ts";
-import { formatDuration, plural } from "../../harness/model/format.ts";
 import { ABOUT_RUN, interruptEvidence } from "../../harness/model/outcome.ts";
 import type { Plan } from "../../harness/model/plan.ts";
 import type { Samples } from "../../harness/model/samples.ts";
@@ -15,6 +13,7 @@ import type { Verdict } from "../../harness/model/verdict.ts";
 import { detailedOutcome, impactBlocks, metricsSections, sideBlocks } from "../../harness/report/ci/run-result.ts";
 import type { ExportedMetric, ResultDocument } from "../../harness/report/document/result.ts";
 import { brokenRunLimit, runCaveats } from "../../harness/report/run/caveats.ts";
+import { extentText } from "../../harness/report/run/verdict-head.ts";
 import { environmentRemarks } from "../../harness/report/text/environment.ts";
 import { laterBuildsText } from "../../harness/report/text/later-builds.ts";
 import { measuredSentences } from "../../harness/report/text/measured/sentences.ts";
@@ -39,7 +38,7 @@ export function resultOf(
       : laterBuildsText({ plan: readPlan(folder), events: readEvents(folder), samples });
   const document = verdictDocument(verdict, {
     folder,
-    ifPassed: verdict.checks.length === 0 ? [] : [extentText(samples, verdict, later)],
+    ifPassed: verdict.checks.length === 0 ? [] : [passText(samples, verdict, later)],
     // Only a cluster that faultline has launched has a build name.
     ...(samples.environment.buildName === undefined
       ? { lacksLogs: true }
@@ -82,16 +81,11 @@ export function exportedOfRun(
     .map((metric) => ({ ...metric, plan: plan.name, target }));
 }
 
-/** How much a run that passed has exercised. `later` names the builds that followed the first. */
-function extentText({ durationNs, total, environment }: Samples, { outcome, checks }: Verdict, later: string): string {
-  const requests = sum((total?.classes ?? []).map(({ ok, failed, unknown }) => ok + failed + unknown));
-  const load = requests === 0 ? "" : ` and ${plural(requests, "measured request")}`;
-  const isLaunched = environment.buildName !== undefined;
-  const path = isLaunched && environment.path === "direct" ? `, ${PATH_TEXTS.direct}` : "";
-  const isAnyWaived = outcome.notes.some(({ waived }) => waived?.kind === "violation");
-  const undecided = sum(checks.map((check) => check.undecided ?? 0));
-  const rest = undecided === 0 ? "" : `; ${plural(undecided, "response")} could not be decided`;
-  return `${isAnyWaived ? "Only waived violations" : "No violation"} in ${formatDuration(durationNs)}${load} on ${environment.buildName ?? "the cluster"}${later}${path}${rest}`;
+/** `later` names the builds that followed the first. */
+function passText(samples: Samples, verdict: Verdict, later: string): string {
+  const { buildName, path } = samples.environment;
+  const direct = buildName !== undefined && path === "direct" ? `, ${PATH_TEXTS.direct}` : "";
+  return extentText(samples, verdict, ` on ${buildName ?? "the cluster"}${later}${direct}`);
 }
 
 /** The `--plugin` and `--trust` options of a run's command, without which its folder's plan is refused. */

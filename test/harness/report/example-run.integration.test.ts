@@ -1,4 +1,4 @@
-/** The example run that the README shows is up to date with the current checks and report, and keeps its recording. */
+/** The example run is up to date with the current checks and report, and keeps its recording. */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -14,7 +14,7 @@ const folder = mkdtempSync(join(tmpdir(), "faultline-example-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
 const ADVICE = "if this is intended, run `npm run program -- harness/report/renew-example`";
-const RENEWED_FILES = [RUN_FILES.verdict, RUN_FILES.report, "report.webp"];
+const RENEWED_FILES = [RUN_FILES.verdict, RUN_FILES.report];
 
 /** A hash of all files that a renewal must leave alone. Hidden ones, such as a file manager's, do not count. */
 function recordingDigest(run: string): string {

@@ -19,8 +19,8 @@ import { fitsItsWindow, NO_BROWSER } from "./in-browser.ts";
 import { folderOf } from "./pages.ts";
 import { partitionedRun, withSides } from "./partitioned-run.ts";
 
-const LAPTOP = { width: 1366, height: 768, dark: false };
-const PHONE = { width: 400, height: 800, dark: true };
+const LAPTOP = { width: 1366, height: 720, dark: false };
+const PHONE = { width: 390, height: 800, dark: true };
 const RUN = withSides(partitionedRun([]));
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-first-screen-"));
@@ -57,9 +57,10 @@ async function dashboard(days: number): Promise<string> {
 }
 
 const PAGES: readonly (readonly [title: string, proof: string, write: () => Promise<string>])[] = [
-  ["a pass", ".panels", () => run("a pass")],
+  ["a pass", ".leading", () => run("a pass")],
   ["the example", ".plots", async () => "reports/example/report.html"],
   ["a violation", ".proof", () => run("a violation")],
+  ["the measurements beside a violation", ".measured", () => run("a violation")],
   ["a missed threshold", "#missed", () => run("a missed threshold")],
   ["an inconclusive run", "#lanes", () => run("an unverified fault")],
   ["two runs", ".plots", async () => writePair(await runFolder("a pass"), await runFolder("a pass"))],

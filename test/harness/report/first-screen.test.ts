@@ -30,8 +30,8 @@ function runWith(...evidence: readonly Evidence[]): typeof PASSED {
 }
 
 /** The mean of each line's points between two seconds of the run; null for a gap. */
-function levelsOf(header: string, id: string, from: number, to: number): Record<string, number | null> {
-  const plot = plotsOf(header).find((one) => one.id === id);
+function levelsOf(markup: string, id: string, from: number, to: number): Record<string, number | null> {
+  const plot = plotsOf(markup).find((one) => one.id === id);
   assert.equal(plot?.kind, "lines");
   const levels = plot.series.map(({ label, points }) => {
     const values = points.flatMap(([ns, value]) => (ns > from * S && ns < to * S ? (value ?? []) : []));
@@ -40,18 +40,31 @@ function levelsOf(header: string, id: string, from: number, to: number): Record<
   return Object.fromEntries(levels);
 }
 
-test("a pass begins with what the fault did to each read mode and to writes, on each side", async () => {
-  const header = headerOf(await pageOf(withSides(RECORDED)));
-  assert.deepEqual(header.match(/(?<=<h2>)[^<]+/g), ["linearizable get", "serializable get", "put"]);
-  // Each member gets a third of 160 puts and 80 serializable reads per second. A put takes 6 ms on average.
-  assert.deepEqual(levelsOf(header, "put-rate", 2, 5), { "hit: n1": 53, "the others": 53 });
-  assert.deepEqual(levelsOf(header, "put-rate", 6.5, 8), { "hit: n1": 0, "the others": 53 });
-  assert.deepEqual(levelsOf(header, "put-mean", 6.5, 8), { "hit: n1": null, "the others": 6e6 });
-  assert.deepEqual(levelsOf(header, "get-serializable-rate", 5, 8), { "hit: n1": 27, "the others": 27 });
+test("a pass begins with its plan, its verdict, what it measured, three charts, and why it accepts errors", async () => {
+  const run = withSides(RECORDED);
+  const header = headerOf(
+    await pageOf({ ...run, plan: { ...run.plan, name: "<cut>", description: "Reads & writes." } }),
+  );
   assert.match(
     textOf(header),
-    /hit: n1 the others partition \(n1\) new leader .* p50 6.01 ms unavailable 6.01 ms .* errors 0 % [\d.]+ % The tables leave out recovery: /,
+    /^<cut> Reads & writes\. .* PASS All consistency checks passed\. No violation in .* a linearizable read .* During partition, .* Writes paused .* Error rate .* Acceptable, because all errors came during a fault/,
   );
+  assert.deepEqual(
+    plotsOf(header).map(({ title }) => title),
+    ["Linearizable reads", "Serializable reads", "Writes (put)"],
+  );
+  assert.doesNotMatch(header, /<table/);
+});
+
+test("the panels show what the fault did to each read mode and to writes, on each side", async () => {
+  const panels = sectionOf(await pageOf(withSides(RECORDED)), "sides");
+  assert.deepEqual(panels.match(/(?<="panel"><h3>)[^<]+/g), ["linearizable get", "serializable get", "put"]);
+  // Each member gets a third of 160 puts and 80 serializable reads per second. A put takes 6 ms on average.
+  assert.deepEqual(levelsOf(panels, "put-rate", 2, 5), { "hit: n1": 53, "the others": 53 });
+  assert.deepEqual(levelsOf(panels, "put-rate", 6.5, 8), { "hit: n1": 0, "the others": 53 });
+  assert.deepEqual(levelsOf(panels, "put-mean", 6.5, 8), { "hit: n1": null, "the others": 6e6 });
+  assert.deepEqual(levelsOf(panels, "get-serializable-rate", 5, 8), { "hit: n1": 27, "the others": 27 });
+  assert.match(textOf(panels), /hit: n1 the others partition: .* new leader /);
 });
 
 test("if the faults hit different members, each is on the hit side until it has rejoined", async () => {
@@ -59,36 +72,32 @@ test("if the faults hit different members, each is on the hit side until it has 
     { atNs: 9 * S, kind: "fault-injected", fault: "again", members: ["n2"], description: "" },
     { atNs: 11 * S, kind: "fault-healed", fault: "again" },
   ];
-  const header = headerOf(await pageOf(withSides(RECORDED, RECORDED.events.toSpliced(-1, 0, ...second))));
-  assert.deepEqual(levelsOf(header, "put-rate", 6.5, 8), { "hit members": 0, "the others": 53 });
-  assert.deepEqual(levelsOf(header, "put-rate", 2, 5), { "hit members": null, "the others": 53 });
-  assert.deepEqual(levelsOf(header, "put-rate", 8, 8.75), { "hit members": 53, "the others": 53 });
+  const panels = sectionOf(await pageOf(withSides(RECORDED, RECORDED.events.toSpliced(-1, 0, ...second))), "sides");
+  assert.deepEqual(levelsOf(panels, "put-rate", 6.5, 8), { "hit members": 0, "the others": 53 });
+  assert.deepEqual(levelsOf(panels, "put-rate", 2, 5), { "hit members": null, "the others": 53 });
+  assert.deepEqual(levelsOf(panels, "put-rate", 8, 8.75), { "hit members": 53, "the others": 53 });
 });
 
-/** The header of the partitioned run, with a further fault on all members between two of its seconds. */
-async function headerWithFaultOnAll(from: number, to: number): Promise<string> {
+/** The panels of the partitioned run, with a further fault on all members between two of its seconds. */
+async function panelsWithFaultOnAll(from: number, to: number): Promise<string> {
   const events: readonly RunEvent[] = [
     ...RECORDED.events,
     { atNs: from * S, kind: "fault-injected", fault: "all", members: ["n1", "n2", "n3"], description: "" },
     { atNs: to * S, kind: "fault-healed", fault: "all" },
   ];
   const sorted = events.toSorted((a, b) => a.atNs - b.atNs);
-  return headerOf(await pageOf(withSides(RECORDED, sorted)));
+  return sectionOf(await pageOf(withSides(RECORDED, sorted)), "sides");
 }
 
-test("a fault on all members is drawn on neither side, and the tables say that they lack it", async () => {
-  const header = await headerWithFaultOnAll(9, 10);
-  assert.deepEqual(levelsOf(header, "put-rate", 9, 12), { "hit: n1": null, "the others": null, "all members": 53 });
-  assert.match(
-    textOf(header),
-    /The tables leave out faults on all members or none, and recovery: see Metrics \. Error rate/,
-  );
+test("a fault on all members is drawn on neither side", async () => {
+  const panels = await panelsWithFaultOnAll(9, 10);
+  assert.deepEqual(levelsOf(panels, "put-rate", 9, 12), { "hit: n1": null, "the others": null, "all members": 53 });
 });
 
 test("a fault on all members does not hide the sides of a partition within it", async () => {
-  const header = await headerWithFaultOnAll(3, 11);
-  assert.deepEqual(levelsOf(header, "put-rate", 6.5, 8), { "hit: n1": 0, "the others": 53, "all members": null });
-  assert.deepEqual(levelsOf(header, "put-rate", 8, 8.75), { "hit: n1": 53, "the others": 53, "all members": null });
+  const panels = await panelsWithFaultOnAll(3, 11);
+  assert.deepEqual(levelsOf(panels, "put-rate", 6.5, 8), { "hit: n1": 0, "the others": 53, "all members": null });
+  assert.deepEqual(levelsOf(panels, "put-rate", 8, 8.75), { "hit: n1": 53, "the others": 53, "all members": null });
 });
 
 test("a panel's line goes on into the next phase, unless the load paused", () => {
@@ -159,10 +168,10 @@ test("a pass without faults begins with throughput and latency, below any warnin
   assert.match(header, /data race.*data-plots/s);
 });
 
-test("a violation begins with its counterexample and the next step, and not with metrics", async () => {
+test("a violation begins with its counterexample, and goes on with what a pass would show", async () => {
   const page = await pageOf(VIOLATED);
-  assert.match(headerOf(page), /<figure class="proof">.*Next:.* shrink /s);
-  assert.doesNotMatch(headerOf(page), /class="tile|class="modes/);
+  assert.match(headerOf(page), /<figure class="proof">.*Writes paused .* 1\.21 s.*Error rate.*Next:.* shrink /s);
+  assert.doesNotMatch(headerOf(page), /(class="measured"|class="tile).*<figure class="proof">|Acceptable/s);
   assert.equal(page.match(/<figure class="proof">/g)?.length, 1);
 });
 
@@ -236,8 +245,21 @@ test("a threshold that one side has missed begins with the sides, not with all m
   const { verdict } = runWith({ ...about("threshold", text), kind: "threshold", summary: "missed" });
   const missed = { text, figure, comparison: "<", limit: S, verdict: "missed", value: 3 * S, unit: "ns", samples: 9 };
   const header = headerOf(await pageOf({ ...withSides(RECORDED), verdict: { ...verdict, thresholds: [missed] } }));
-  assert.equal(header.match(/(?<=<h2>)[^<]+/)?.[0], "put");
-  assert.deepEqual(levelsOf(header, "put-rate", 6.5, 8), { "hit: n1": 0, "the others": 53 });
+  assert.equal(plotsOf(header)[0]?.title, "Writes (put)");
+  assert.deepEqual(levelsOf(header, "leading-put-rate", 6.5, 8), { "hit: n1": 0, "the others": 53 });
+});
+
+test("a missed limit on an outage shows the writes beside both read modes, and says that the checks passed", async () => {
+  const figure = "put.run.outage";
+  const text = `${figure} < 1s`;
+  const { verdict } = runWith({ ...about("threshold", text), kind: "threshold", summary: "missed" });
+  const missed = { text, figure, comparison: "<", limit: S, verdict: "missed", value: 3 * S, unit: "ns", samples: 9 };
+  const header = headerOf(await pageOf({ ...withSides(RECORDED), verdict: { ...verdict, thresholds: [missed] } }));
+  assert.deepEqual(
+    plotsOf(header).map(({ title }) => title),
+    ["Writes (put)", "Linearizable reads", "Serializable reads"],
+  );
+  assert.match(textOf(header), /FAIL Threshold missed.* All consistency checks passed.* Writes paused .* Error rate/);
 });
 
 test("a soak test begins with the chart of what grew, or of what must not", async () => {
@@ -279,7 +301,7 @@ test("a run that goes on says whether it has failed so far, and nothing of its l
   };
   assert.match(textFor(run, false), /last fault/);
   assert.doesNotMatch(textFor(run, true), /last fault/);
-  assert.match(textFor(run, true), /^INCONCLUSIVE .* No failure so far/);
+  assert.match(textFor(run, true), / INCONCLUSIVE No failure so far/);
   assert.doesNotMatch(textFor(run, true), /Causes?:/);
   assert.doesNotMatch(textFor(VIOLATED, true), /No failure/);
 });
@@ -300,8 +322,8 @@ test("an inconclusive run begins with its reason and its remedy, and a note stan
     events: [...PASSED.events, unverified],
   });
   const header = textOf(headerOf(page));
-  assert.match(header, /^INCONCLUSIVE .* The kill had no effect Fault kill: n1 lived /);
+  assert.match(header, / INCONCLUSIVE The kill had no effect Fault kill: n1 lived /);
   assert.ok(header.includes(`Next: ${DOUBTS["fault-unverified"].advice.split("`")[0]}`), header);
-  assert.doesNotMatch(header, /Error rate|Most reads missed/);
+  assert.doesNotMatch(header, /Most reads missed/);
   assert.match(sectionOf(page, "performance"), /Note: Most reads missed/);
 });

@@ -23,7 +23,10 @@ test("a released run's report is rendered from its unmodified files", async () =
   const page = readFileSync(await writeReport(folder), "utf8");
   const verdict = readVerdict(RELEASED);
   assert.equal(verdict.checks.length, 6);
-  for (const text of [verdict.headline, ...verdict.checks.map((check) => check.summary)])
+  for (const text of [
+    "All consistency checks passed. No violation in",
+    ...verdict.checks.map((check) => check.summary),
+  ])
     assert.ok(page.includes(text), `the report contains: ${text}`);
   for (const id of ["throughput", "latency-p50", "errors"]) assert.notDeepEqual(legendOf(page, id), [], id);
   assert.match(

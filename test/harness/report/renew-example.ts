@@ -1,13 +1,12 @@
 /**
- * `npm run program -- harness/report/renew-example` re-checks reports/example and rewrites its verdict, report and
- * screenshot after an intended change. It never records the run again, because each recording would add 6.5 MB to the
- * git history. `-- --counterexample RUN` only renews the README's picture of a counterexample, from a failed run,
- * `-- --read-modes PAGE` that of `bench read-modes`, and `-- --regression PAGE` that of
- * `compare etcd@3.5.12 etcd@3.5.13 --plan costs --set 'costs.cases=[keepalive]'`.
+ * `npm run program -- harness/report/renew-example` re-checks reports/example and rewrites its verdict and report after
+ * an intended change. It never records the run again, because each recording would add 6.5 MB to the git history.
+ * Each option renews only one of the README's pictures instead: `-- --first-screen RUN` that of a run of `read-heavy`,
+ * `-- --counterexample RUN` that of a failed run, `-- --read-modes PAGE` that of `bench read-modes`, and
+ * `-- --regression PAGE` that of `compare etcd@3.5.12 etcd@3.5.13 --plan costs --set 'costs.cases=[keepalive]'`.
  */
 
 import { writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
@@ -51,9 +50,16 @@ async function takeScreenshot(report: string, picture: string, first: string, la
 
 if (process.argv[1] === import.meta.filename) {
   const { values } = parseArgs({
-    options: { counterexample: { type: "string" }, "read-modes": { type: "string" }, regression: { type: "string" } },
+    options: {
+      "first-screen": { type: "string" },
+      counterexample: { type: "string" },
+      "read-modes": { type: "string" },
+      regression: { type: "string" },
+    },
   });
-  if (values.counterexample !== undefined)
+  if (values["first-screen"] !== undefined)
+    await takeScreenshot(await writeReport(values["first-screen"]), "docs/report.webp", "header", "header .tiles");
+  else if (values.counterexample !== undefined)
     await takeScreenshot(
       await writeRunReport(values.counterexample),
       "docs/counterexample.webp",
@@ -64,8 +70,5 @@ if (process.argv[1] === import.meta.filename) {
     await takeScreenshot(values["read-modes"], "docs/read-modes.webp", "header", "header .answer");
   else if (values.regression !== undefined)
     await takeScreenshot(values.regression, "docs/regression.webp", "header", "header figure");
-  else {
-    await renew(EXAMPLE);
-    await takeScreenshot(join(EXAMPLE, "report.html"), join(EXAMPLE, "report.webp"), "header", "header .tiles");
-  }
+  else await renew(EXAMPLE);
 }

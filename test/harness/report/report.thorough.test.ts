@@ -46,7 +46,7 @@ test("a warning of the outcome is in the page's header", async () => {
 test("a pass compares the read modes, healthy and during the faults", () => {
   assert.match(
     headerOf(PAGE),
-    /^PASS .* All checks passed: watch Caveat: Checked only in part: watch. all members .* Error rate 7.20 % 3,712 ok, 160 timeouts, 128 other errors Longest outage 1.21 s no write on any member from 4.999 s Elections 1 a test machine/,
+    / PASS All consistency checks passed. No violation in .* Caveat: Checked only in part: watch. all members .* Error rate 7.20 % 3,712 ok, 160 timeouts, 128 other errors Acceptable, .* Longest outage 1.21 s no write on any member from 4.999 s Elections 1/,
   );
   assert.match(
     textOf(sectionOf(PAGE, "performance")),
@@ -85,7 +85,7 @@ test("the throughput and the errors of an isolated member change when its reques
 test("a passing report goes on with the timeline, and folds all but the metrics, the requests and the faults", () => {
   const open = [...PAGE.matchAll(/<section><h2 id="(\w+)"/g)].map((match) => match[1]);
   // The checks are open because one left a key unchecked.
-  assert.deepEqual(open, ["timeline", "checks", "performance", "caveats", "time", "faults"]);
+  assert.deepEqual(open, ["timeline", "checks", "sides", "performance", "caveats", "time", "faults"]);
 });
 
 test("the longest outage has one value on the page, although the fault also measured it", () => {

@@ -82,7 +82,7 @@ test("the package has the manual, the licence and the Docker files, and neither 
     assert.ok(existsSync(join(root, file)), file);
   assert.deepEqual(readdirSync(join(root, "dist")), ["src"]);
   assert.deepEqual(filesUnder(root, "docs/internals"), []);
-  assert.deepEqual(filesUnder(root, "reports"), ["reports/example/report.webp"]);
+  assert.deepEqual(filesUnder(root, "reports"), []);
 });
 
 test("every link, anchor and picture of the package's pages resolves in it", () => {

@@ -72,15 +72,28 @@ function linkedStep(step: NextStep, sections: readonly { readonly title: string 
 /** The head with the page's `<h1>`. `figure` follows the proof, for what only a page can show. */
 export function headHtml(document: HeadSource, figure: Html | null = null): Html {
   const { status, sentence, reasons, proof, measured, waivers, caveat, warnings, next } = headOf(document);
-  const { title, about } = document.page ?? {};
   const cautions = html`${caveat === null ? null : html`<p class="soft">${caveat}</p>`}${warnings.map((text) => html`<p class="warning">${text}</p>`)}`;
+  const sentences = measuredHtml(measured);
   // The reader of a pass may not look beyond its table or picture, so what qualifies it comes first.
   const isPass = status === "PASS";
-  return html`${statusBadge(status)} <span class="soft">${about ?? null}</span>
-<h1>${title ?? sentence}</h1>${title === undefined ? null : html`<p>${sentence}</p>`}
+  const blocks = proof.map(blockHtml);
+  return html`${titleHtml(document, statusBadge(status), sentence)}
 ${reasons.flatMap(({ status, text }) => (text === null ? [] : html`<p>${statusBadge(status)} ${text}</p>`))}
-${isPass ? cautions : null}${proof.map(blockHtml)}${measured.map(blockHtml)}${figure}${waivers.map((line) => html`<p class="soft">${line}</p>`)}
+${isPass ? html`${sentences}${cautions}${blocks}` : html`${blocks}${sentences}`}${figure}${waivers.map((line) => html`<p class="soft">${line}</p>`)}
 ${isPass ? null : cautions}${next.map(stepHtml)}`;
+}
+
+export function measuredHtml(sentences: readonly string[]): Html | null {
+  const items = sentences.map((text) => html`<li>${text}</li>`);
+  return items.length === 0 ? null : html`<ul class="measured">${items}</ul>`;
+}
+
+function titleHtml({ page: { title, description, about } = {} }: HeadSource, badge: Html, sentence: string): Html {
+  if (title !== undefined && description !== undefined)
+    return html`<h1 class="described">${title} <span>${description}</span></h1><p class="soft">${about ?? null}</p>
+<p class="verdict">${badge} <b>${sentence}</b></p>`;
+  return html`${badge} <span class="soft">${about ?? null}</span>
+<h1>${title ?? sentence}</h1>${title === undefined ? null : html`<p>${sentence}</p>`}`;
 }
 
 /** The step with the index 0 begins with "Next". */

@@ -70,7 +70,9 @@ export interface ResultDocument {
   readonly page?: {
     /** The main heading. Default: the headline. */
     readonly title?: string;
-    /** A few words beside the status. */
+    /** What the title stands for. With it, the title comes first, and the status stands beside the headline. */
+    readonly description?: string;
+    /** A few words beside the status, or under a title that has a description. */
     readonly about?: string;
     /** The picture or table that the page opens on, in place of the document's `proof`. */
     readonly proof?: readonly (Block | null)[];

@@ -1,17 +1,18 @@
 /** The first screen of a run's page: the head that the terminal ends on, around the figure that proves it. */
 import { DOUBTS } from "../../model/doubts.ts";
 import { dumpedMembers, whyUnverified } from "../../model/events.ts";
-import { formatDuration } from "../../model/format.ts";
+import { clip, formatDuration } from "../../model/format.ts";
 import { issueUrl, type KnownBug } from "../../model/known-bug.ts";
 import { isFailure, sourceName, statusOf } from "../../model/outcome.ts";
 import { hasOnlyMissedAfterKill } from "../../model/outside-kills.ts";
+import type { Samples } from "../../model/samples.ts";
 import type { StoredRun } from "../../model/stored-run.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
 import { statusBadge } from "../document/badge.ts";
 import { evidenceText, type HeadSource, headOf, nextStepsOf } from "../document/head.ts";
 import { type Html, html } from "../document/html.ts";
-import { headHtml } from "../document/page.ts";
+import { headHtml, measuredHtml } from "../document/page.ts";
 import type { NextStep } from "../document/result.ts";
 import { environmentRemarks } from "../text/environment.ts";
 import { statementsOf } from "../text/impact/impact.ts";
@@ -22,10 +23,12 @@ import { pathText } from "../text/method.ts";
 import { itemized } from "../text/policy.ts";
 import { isBroken, runCaveats } from "./caveats.ts";
 import { passedLists } from "./passed.ts";
-import { fixSteps, knownBugText, verdictHead } from "./verdict-head.ts";
+import { extentText, fixSteps, knownBugText, verdictHead } from "./verdict-head.ts";
 
 /** A longer headline is set smaller, so that it leaves room for the figure. */
 const SHORT_HEADLINE_MAX = 90;
+/** The section "Environment" has all of a longer description. */
+const DESCRIPTION_MAX = 300;
 const UNVERIFIED_MAX = 3;
 
 interface HeadedRun extends Pick<StoredRun, "plan" | "samples" | "events"> {
@@ -58,18 +61,19 @@ export function firstScreen(
   const { plan, samples, verdict } = run;
   const { outcome, knownBugs = [] } = verdict;
   const shared = verdictHead(verdict, "they are listed below");
-  const description =
-    outcome.status === "PASS" && plan.description ? html`<p class="soft">${plan.description}</p>` : null;
+  const measured = measuredSentences(samples, verdict);
   const head = {
     ...shared,
-    headline: headlineOf(verdict),
-    proof: replacesProof ? [] : [...shared.proof, ...unverifiedTexts(run)],
-    measured: measuredSentences(samples, verdict),
+    headline: headlineOf(samples, verdict),
+    proof: replacesProof ? [] : [...shared.proof, ...unverifiedTexts(run), ...consistencyTexts(run)],
+    measured: isBroken(verdict) ? [] : measured,
     warnings: [...progressTexts(run), ...shared.warnings, ...environmentRemarks(samples.environment).warnings],
     caveats: runCaveats(samples, verdict),
     next: run.isRunning ? [] : [...fixSteps(verdict), ...stepsOf(verdict, shrink)],
     page: {
-      about: `${samples.run} · ${samples.environment.target}, ${pathText(samples.environment)}${laterBuildsText(run)} · ${samples.startedAt}`,
+      title: plan.name,
+      description: clip(plan.description, DESCRIPTION_MAX),
+      about: `${samples.environment.target}, ${pathText(samples.environment)}${laterBuildsText(run)} · run ${samples.run} · ${samples.startedAt}`,
     },
     ...(run.isRunning && interimHead(verdict)),
   };
@@ -89,7 +93,10 @@ export function firstScreen(
     ...notes.map((text) => html`<p class="soft">${text}</p>`),
   ];
   const passed = passedLists(samples, verdict);
-  const proof = html`${knownBugs.map((bug) => knownBugHtml(bug, verdict))}${impactList(run)}${figure}${tiles}${passed}${dumpLinks(run)}${description}`;
+  // A figure may fill the rest of the screen, so only a counterexample or a crash precedes what was measured.
+  const impacts = impactList(run);
+  const pictured = isBroken(verdict) ? html`${figure}${measuredHtml(measured)}${impacts}` : html`${impacts}${figure}`;
+  const proof = html`${knownBugs.map((bug) => knownBugHtml(bug, verdict))}${pictured}${tiles}${passed}${dumpLinks(run)}`;
   const header = headHtml(head, proof);
   return {
     header: head.headline.length > SHORT_HEADLINE_MAX ? html`<div class="wordy">${header}</div>` : header,
@@ -105,8 +112,23 @@ function interimHead({ outcome }: Verdict): Pick<HeadSource, "outcome"> & Partia
   return { ...soFar, headline: "No failure so far, but the run has not ended", proof: [], isInterim: true };
 }
 
-/** The proof of a missed threshold has its value, so the heading leaves that out. */
-function headlineOf({ outcome, headline }: Verdict): string {
+function passedText(samples: Samples, verdict: Verdict): string {
+  const isOfStore = verdict.checks.every(({ subject }) => subject === undefined);
+  return `All ${isOfStore ? "consistency " : ""}checks passed. ${extentText(samples, verdict)}`;
+}
+
+/** A missed threshold would otherwise leave open whether the responses were correct. */
+function consistencyTexts({ samples, verdict, isRunning }: HeadedRun): readonly string[] {
+  const { outcome, checks } = verdict;
+  const hasPassed = checks.length > 0 && checks.every((check) => check.verdict === "valid");
+  const isSlowOnly = outcome.reasons.length > 0 && outcome.reasons.every(({ kind }) => kind === "threshold");
+  return hasPassed && isSlowOnly && !isRunning ? [`${passedText(samples, verdict)}.`] : [];
+}
+
+/** The names of the checks that passed are left to their section, and a missed threshold's value to its proof. */
+function headlineOf(samples: Samples, verdict: Verdict): string {
+  const { outcome, headline, checks } = verdict;
+  if (outcome.status === "PASS" && checks.length > 0) return passedText(samples, verdict);
   const [first, ...others] = outcome.reasons.filter(({ kind }) => isFailure(kind));
   const threshold = first === undefined ? null : sourceName(first, "threshold");
   if (threshold === null) return headline;
@@ -129,9 +151,8 @@ function progressTexts({ samples, verdict, isRunning }: HeadedRun): readonly str
   return [`This run had not ended when the page was written. It covers the first ${covered}; reload it for more.`];
 }
 
-/** It precedes the figure, which may fill the rest of the screen. */
-function impactList({ samples, verdict }: HeadedRun): Html | null {
-  const impacts = isBroken(verdict) ? [] : impactsOf(samples);
+function impactList({ samples }: HeadedRun): Html | null {
+  const impacts = impactsOf(samples);
   if (impacts.length === 0) return null;
   const items = impacts.map((impact) => {
     const lines = statementsOf(impact).map(({ text, metric }) => html`<div>${text} <code>${metric}</code></div>`);

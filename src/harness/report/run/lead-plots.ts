@@ -2,7 +2,9 @@
 
 import { isOfApplication, measureOf } from "../../metrics/measures.ts";
 import { splitMetricName } from "../../model/metric.ts";
+import { OPERATIONS } from "../../model/operations.ts";
 import { sourceName } from "../../model/outcome.ts";
+import type { Samples } from "../../model/samples.ts";
 import { isSide } from "../../model/sides.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import { isWorkloadSubject } from "../../model/timings.ts";
@@ -38,10 +40,19 @@ function decisiveThreshold({ outcome, thresholds = [] }: Verdict): ThresholdResu
   return reason && thresholds.find(({ text }) => text === sourceName(reason, "threshold"));
 }
 
-/** The requests of the decisive threshold, if that is about one side of a fault, which their pooled charts hide. */
-export function decisiveOnSide(verdict: Verdict): string | null {
-  const { what = "", place } = splitMetricName(decisiveThreshold(verdict)?.figure ?? "") ?? {};
-  return isSide(place) && !what.startsWith("watch") && !isWorkloadSubject(what) ? what : null;
+/** The requests that a page features on each side of the faults, and whether their latency is what matters. */
+export interface Featured {
+  readonly what: string;
+  readonly isLatency: boolean;
+}
+
+/** Null unless the decisive threshold is about one side or about the outage of one class, which pooled charts hide. */
+export function decisiveOnSides(verdict: Verdict, { overview }: Samples): Featured | null {
+  const figure = decisiveThreshold(verdict)?.figure ?? "";
+  const { what = "", place, measure } = splitMetricName(figure) ?? {};
+  const isOutage = measure === "outage" && Object.hasOwn(OPERATIONS, what) && overview?.sides !== undefined;
+  const isOfSide = isSide(place) && !what.startsWith("watch") && !isWorkloadSubject(what);
+  return isOfSide || isOutage ? { what, isLatency: measureOf(figure)?.isLatency === true } : null;
 }
 
 /** The one of `plots` that has the decisive threshold's limit, or else a related quantity; undefined if none has. */

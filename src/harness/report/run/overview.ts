@@ -19,6 +19,7 @@ import { evidenceLabel } from "../document/head.ts";
 import { type Html, html } from "../document/html.ts";
 import { styled } from "../document/result.ts";
 import { dataTable } from "../document/table.ts";
+import { acceptedErrorsText } from "../text/accepted-errors.ts";
 import { comparisonTexts, onlyClassOf } from "../text/comparison.ts";
 import { environmentRemarks } from "../text/environment.ts";
 import { episodeValues, healText } from "../text/episodes.ts";
@@ -64,10 +65,10 @@ ${[...notes].map((text) => html`<p class="soft after">Note: ${text}</p>`)}`;
 }
 
 /** The few values that sum up a run. */
-export function tileRow(samples: Samples, scope: Scope | null): Html {
+export function tileRow(samples: Samples, verdict: Verdict, scope: Scope | null): Html {
   if (scope === null) return html`<p>No phase was measured.</p>`;
   const shown = hasRequests(samples, scope)
-    ? tiles(samples, scope)
+    ? tiles(samples, verdict, scope)
     : [...restoreTiles(samples), ...failoverTiles(samples)];
   return html`<div class="overview"><div class="tiles">${shown}</div></div>`;
 }
@@ -97,7 +98,11 @@ ${sentences.map((text) => html`<p class="after">${text}.</p>`)}`;
   const indicative = mark === "" ? indicativeText(samples) : null;
   const doubt = indicative === null ? "" : ` Some are ${indicative}. That does not affect the checks.`;
   const sides = scope.loop === "open" && samples.overview?.sides !== undefined ? ` ${SIDES_LEGEND}.` : "";
-  return html`${figures}<p class="soft after">${scopeText(scope)}${timingText(samples)}${sides}${dash}${mark}${doubt}</p>`;
+  const hasStaleness = widePeriods(samples, verdict).columns.includes(STALENESS_COLUMN);
+  const stale = hasStaleness
+    ? " A read is stale by the time for which the store had already acknowledged a newer revision."
+    : "";
+  return html`${figures}<p class="soft after">${scopeText(scope)}${timingText(samples)}${sides}${stale}${dash}${mark}${doubt}</p>`;
 }
 
 /** The cells of the periods' tables, or else of the table of read modes. */
@@ -151,8 +156,9 @@ function timingText({ overview }: Samples): string {
   return `${overview.lists === undefined ? "" : list}${overview.handovers === undefined ? "" : handover}`;
 }
 
-function tile(label: string, value: string, note: string): Html {
-  return html`<div class="tile"><span>${label}</span><b>${value}</b><span>${note}</span></div>`;
+function tile(label: string, value: string, note: string, remark: string | null = null): Html {
+  const below = remark === null ? null : html`<span class="remark">${remark}</span>`;
+  return html`<div class="tile"><span>${label}</span><b>${value}</b><span>${note}</span>${below}</div>`;
 }
 
 /** Names the metric that has the tile's value, if the run has one. */
@@ -179,7 +185,7 @@ function tileLatencies({ conditions, pooled, requests }: Scope): readonly Cell[]
 }
 
 /** With faults, one throughput and one p99 would describe no part of the run, so only the tables have them. */
-function tiles(samples: Samples, scope: Scope): readonly Html[] {
+function tiles(samples: Samples, verdict: Verdict, scope: Scope): readonly Html[] {
   const { ok, failed, unknown, timeouts, perSecond } = scope.requests;
   const [tail, p50] = tileLatencies(scope).map(cellText);
   const median = p50 === undefined ? "highest of any interval" : `p50 ${p50}`;
@@ -187,10 +193,11 @@ function tiles(samples: Samples, scope: Scope): readonly Html[] {
   const errors = `${hasFaults ? `${formatCount(ok)} ok, ` : ""}${errorsText(failed + unknown, timeouts)}`;
   const { recoveryNs, electionsWithoutFault: unprovoked } = samples;
   const elections = samples.total?.elections;
+  const excuse = failed + unknown === 0 ? null : acceptedErrorsText(samples, verdict);
   return [
     hasFaults ? null : tile("Throughput", rateText(perSecond, scope, samples), `${formatCount(ok)} succeeded`),
     tail === undefined ? null : tile(`${tailOf([scope.requests])} latency`, tail, median),
-    tile(errorRateLabel(samples), errorRate(scope.requests), errors + droppedText(samples)),
+    tile(errorRateLabel(samples), errorRate(scope.requests), errors + droppedText(samples), excuse),
     outageTile(samples, scope),
     recoveryNs === undefined ? null : tile("Time to recover", formatDuration(recoveryNs), `from ${healText(samples)}`),
     ...restoreTiles(samples),

@@ -21,12 +21,12 @@ import type { Incidents } from "./incidents/details.ts";
 import { incidentParts, livenessLogs, shrinkCommand } from "./incidents/section.ts";
 import { INCIDENT_STYLE } from "./incidents/style.ts";
 import { intervalsTable } from "./intervals.ts";
-import { decisiveOnSide, limitsGrowth, missedPlot, summaryPlots } from "./lead-plots.ts";
+import { decisiveOnSides, limitsGrowth, missedPlot, summaryPlots } from "./lead-plots.ts";
 import type { LeaseEvidence } from "./lease-evidence.ts";
 import { leaseSection } from "./lease-section.ts";
 import { limitDrawer } from "./limit-lines.ts";
 import { conditionsTable, episodesTable, overview, readModes, tileRow } from "./overview.ts";
-import { faultPanels, PANEL_STYLE } from "./panels/panels.ts";
+import { faultPanels, leadPanels, PANEL_STYLE } from "./panels/panels.ts";
 import { periodsOf } from "./periods.ts";
 import { type Repeat, repeatSection } from "./repeat.ts";
 import { errorRatePlots, memberPlots, requestPlots, watchPlots } from "./request-plots.ts";
@@ -69,20 +69,18 @@ export function page(run: RunFiles, repeat?: Repeat): string {
   const missed = missedPlot(verdict, [...plots, ...others].map(withLimits));
   const { status } = verdict.outcome;
   const isGoingWell = status === "PASS" || (run.isRunning === true && status !== "FAIL");
-  const tiles = tileRow(samples, scope);
+  const tiles = tileRow(samples, verdict, scope);
   const metrics = overview(samples, verdict, scope);
   const timelineChart = plotGroup(axis, [timeline]);
   const { lead, section: violations } = incidentParts(run, incidents);
   // A folded section may have the chart too, so this copy needs an id of its own.
   const chart = missed === undefined ? timelineChart : plotGroup(axis, [{ ...missed, id: "missed" }]);
-  const onSide = decisiveOnSide(verdict);
-  const sides = onSide === null ? null : faultPanels(run, axis, onSide);
+  const onSide = decisiveOnSides(verdict, samples);
+  const sides = onSide === null ? null : leadPanels(run, axis, onSide);
   const answer =
     lead ??
-    (isGoingWell
-      ? { figure: summaryOf(run, axis, plots.map(withLimits)) ?? chart, tiles }
-      : answerOf(run, sides ?? chart));
-  const { header, rest, caveats } = firstScreen(run, answer);
+    (isGoingWell ? { figure: summaryOf(run, axis, plots.map(withLimits)) ?? chart } : answerOf(run, sides ?? chart));
+  const { header, rest, caveats } = firstScreen(run, { ...answer, tiles });
   const unlessFirst = (figure: Html | null): Html | null => (figure === answer.figure ? null : figure);
   // Without periods, the overview has this table.
   const modes = scope === null || periodsOf(samples).length === 0 ? null : readModes(samples, verdict, scope);
@@ -100,8 +98,9 @@ export function page(run: RunFiles, repeat?: Repeat): string {
     { id: "leases", title: "Lost leases", body: leases === null ? null : leaseSection(leases, axis) },
     { id: "thresholds", title: "Thresholds", body: thresholds(samples, verdict) },
     ...(isSettled ? [] : [checks]),
+    { id: "sides", title: "During the faults", body: faultPanels(run, axis) },
     { id: "calls", title: "Calls and views", body: callsOf(samples, axis, withLimits, shownFirst) },
-    { id: "performance", title: "Performance", body: joined(tiles === answer.tiles ? null : tiles, metrics) },
+    { id: "performance", title: "Performance", body: joined(metrics) },
     { id: "caveats", title: "Caveats", body: caveats },
     { id: "time", title: "Requests", body: plotGroup(axis, requestCharts.map(withLimits)) },
     { id: "growth", title: "Growth", body: growthSection(samples) },
@@ -156,7 +155,7 @@ function styleOf({ all, liveness }: Incidents, lanes: readonly Lane[]): string {
 /** The picture of a pass; null if no request was measured. */
 function summaryOf(run: RunFiles, axis: Axis, plots: readonly Plot[]): Html | null {
   if (run.scope === null) return null;
-  const panels = limitsGrowth(run.verdict) ? null : faultPanels(run, axis);
+  const panels = limitsGrowth(run.verdict) ? null : leadPanels(run, axis);
   const from = run.charted.buckets[0]?.startNs ?? axis.from;
   return panels ?? plotGroup({ ...axis, id: "summary", from }, summaryPlots(run.verdict, plots), { compact: true });
 }

@@ -36,7 +36,7 @@ export interface Period<Row = readonly Cell[]> {
   readonly rows: readonly Row[];
 }
 
-export interface PeriodTable {
+interface PeriodTable {
   /** The titles of a row's cells after its label. */
   readonly columns: readonly string[];
   readonly periods: readonly Period[];
@@ -48,8 +48,8 @@ type MeasuredRow =
   | { readonly label: string; readonly state: string };
 
 const DURING_FAULTS = "during faults";
-export const AFTER_FAULTS = "after faults";
-export const WITHOUT_SIDES = "all members";
+const AFTER_FAULTS = "after faults";
+const WITHOUT_SIDES = "all members";
 export const WATCH_LABEL = "watch delivery";
 
 /** The measurements of all members in one period. */

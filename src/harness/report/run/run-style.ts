@@ -7,7 +7,11 @@ export const RUN_STYLE = `
   :root { --error-0: #f0676e; --error-1: #f2b04d; --error-2: #c77dd1; --error-3: #ffc2cc; --error-4: #b9895a; --error-5: #9aa4af; }
 }
 header, main p, main h3 { overflow-wrap: anywhere; } pre { white-space: pre-wrap; overflow-wrap: anywhere; }
-header .badge + .soft { font-size: 14px; margin-left: 4px; } .cause { max-width: none; margin: 6px 0; }
+body { max-width: 1240px; padding-top: 16px; }
+h1.described { font-size: 22px; margin: 0 0 2px; } h1.described span { font-size: 16px; font-weight: 400; margin-left: 6px; }
+header .verdict { font-size: 19px; line-height: 1.35; margin: 10px 0 6px; } .verdict .badge { font-size: 15px; margin-right: 4px; vertical-align: 1px; }
+.measured { margin: 6px 0; padding-left: 20px; line-height: 1.4; overflow-wrap: anywhere; } .measured li + li { margin-top: 3px; }
+.cause { max-width: none; margin: 6px 0; }
 .after { margin: 8px 0; max-width: none; } .soft.after { font-size: 13px; }
 .overview { display: flex; flex-wrap: wrap; gap: 12px; margin-top: 16px; }
 .sides { overflow: hidden; } .sides th { background: color-mix(in srgb, var(--line) 40%, transparent); } .modes.sides td { padding-block: 2px; }
@@ -17,14 +21,14 @@ header .badge + .soft { font-size: 14px; margin-left: 4px; } .cause { max-width:
 .passed > a { min-width: 8.5em; } .passed ul { flex: 1 1 300px; margin: 0; padding: 0; list-style: none; } .passed span { white-space: nowrap; }
 .impacts { display: grid; grid-template-columns: auto 1fr; gap: 2px 12px; margin: 8px 0; padding: 2px 0 2px 10px; border-left: 3px solid var(--unknown); font-size: 14px; }
 .impacts dt { font-weight: 600; } .impacts dd { margin: 0; } .impacts code { color: var(--soft); font-size: 12px; }
-.wordy h1 { font-size: 19px; } header pre.command { margin: 0; padding: 6px 12px; }
+.wordy .verdict { font-size: 16px; } header pre.command { margin: 0; padding: 6px 12px; }
 header .incident { padding-block: 10px 4px; margin: 10px 0; } .incident pre.log { max-height: 260px; white-space: pre; margin: 8px 0; background: var(--page); }
 .modes th:first-child { color: var(--ink); overflow-wrap: anywhere; } .scripted header .zoom { position: static; }
 #lanes .span { text-shadow: 0 0 2px var(--card), 0 0 2px var(--card); }
 .overview .tile { padding: 9px 14px; } .overview .tile span { display: block; } .overview .tile b { font-size: 24px; }
 header .overview { margin: 8px 0; } header .overview .tile { padding: 6px 10px; border: 0; }
 header .overview .tiles:not(:empty) { display: flex; flex-wrap: wrap; gap: 0 20px; background: var(--card); border: 1px solid var(--line); border-radius: 8px; }
-header .overview .tile b { font-size: 20px; } header .tile span { font-size: 12px; }
+header .overview .tile b { font-size: 20px; } header .tile span { font-size: 12px; } header .tile .remark { color: var(--ink); font-size: 13px; }
 .modes { flex: 1 1 440px; width: auto; border-collapse: separate; border-spacing: 0; border-radius: 8px; } .modes td:first-child { color: var(--soft); }
 .modes td.state { text-align: center; font-weight: 600; }
 .modes td, .modes th { padding: 4px 8px; } .contents { gap: 12px; font-size: 13px; } header p > a { white-space: nowrap; }
@@ -37,6 +41,6 @@ header .overview .tile b { font-size: 20px; } header .tile span { font-size: 12p
 @media screen and (max-width: 500px) {
   .overview, .overview .tiles { gap: 8px; } .overview .tile { padding: 8px 10px; } .overview .tile b { font-size: 20px; }
   .modes td, .modes th { padding: 3px 4px; white-space: normal; font-size: 11px; } .modes td:first-child { width: 1%; }
-  header { font-size: 14px; } .wordy h1 { font-size: 16px; } header .badge + .soft { font-size: 12px; } .scripted header .zoom { display: none; }
+  header { font-size: 14px; } header .verdict { font-size: 16px; } h1.described span { display: block; margin: 0; font-size: 14px; } .scripted header .zoom { display: none; }
 }
 `;

@@ -100,7 +100,9 @@ export function staleness(verdict: Verdict): Html | null {
     ]),
   );
   return html`<p class="soft after">A serializable read is at an old revision if any client had seen a newer one before it started.
-Its value is outdated only if it missed an acknowledged write to its own key. Neither is a violation:
+Its value is outdated only if it missed an acknowledged write to its own key. Revision staleness, which the rest of this page
+calls "stale", therefore counts from the first write to any key that the read missed, and the value's age from the first to its own key,
+which comes no earlier. Neither is a violation:
 serializable reads trade freshness for not needing a quorum. ${AS_LINEARIZABLE[verdict.serializableAsLinearizable]}
 The window "during" lasts from the first fault to the last heal.</p>
 ${table}`;

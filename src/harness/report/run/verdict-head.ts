@@ -1,11 +1,13 @@
 /** The head of a run's result, which the terminal, Markdown and the run's page share. */
+import { sum } from "../../../base/sum.ts";
 import { findingLines } from "../../checks/findings.ts";
 import { MEASURES, measureOf } from "../../metrics/measures.ts";
 import { divergenceLines } from "../../model/divergence.ts";
 import { failureText } from "../../model/failure.ts";
-import { clip, plural } from "../../model/format.ts";
+import { clip, formatDuration, plural } from "../../model/format.ts";
 import { issueUrl, type KnownBug, matchText } from "../../model/known-bug.ts";
 import { type Evidence, failuresIn, isFailure, isOfLogs, leadingReason, sourceName } from "../../model/outcome.ts";
+import type { Samples } from "../../model/samples.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import type { CheckResult, Verdict } from "../../model/verdict.ts";
 import { compareVersions } from "../../policy/known-issues.ts";
@@ -35,6 +37,16 @@ export function verdictHead(verdict: Verdict, more: string): VerdictHead {
     warnings: silentPhases.map(unresponsiveText),
     isAboutFaults: true,
   };
+}
+
+/** How much a run that passed has exercised. `where` follows the number of requests. */
+export function extentText({ durationNs, total }: Samples, { outcome, checks }: Verdict, where = ""): string {
+  const requests = sum((total?.classes ?? []).map(({ ok, failed, unknown }) => ok + failed + unknown));
+  const load = requests === 0 ? "" : ` and ${plural(requests, "measured request")}`;
+  const isAnyWaived = outcome.notes.some(({ waived }) => waived?.kind === "violation");
+  const undecided = sum(checks.map((check) => check.undecided ?? 0));
+  const rest = undecided === 0 ? "" : `; ${plural(undecided, "response")} could not be decided`;
+  return `${isAnyWaived ? "Only waived violations" : "No violation"} in ${formatDuration(durationNs)}${load}${where}${rest}`;
 }
 
 /**

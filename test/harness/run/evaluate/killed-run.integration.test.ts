@@ -59,7 +59,7 @@ for (const [what, edit] of Object.entries(HISTORIES))
     assert.equal(readVerdict(folder).exitCode, 3);
     const events = readEvents(folder);
     assert.ok(events.some(({ kind }) => kind === "fault-injected"));
-    assert.match(readFileSync(await writeReport(folder), "utf8"), /<h1>[Tt]he run was killed/);
+    assert.match(readFileSync(await writeReport(folder), "utf8"), /<b>[Tt]he run was killed/);
     assert.match((await readEvidence(folder)).headline, /^the run was killed/);
     assert.equal((await checkRunFolder(folder, BUILT_IN)).exitCode, 3);
     assert.deepEqual(readEvents(folder), events);

@@ -29,8 +29,8 @@ import { checkLabel, harmOfIncident, type Incident } from "./incidents.ts";
 import { LOG_REACH_NS, type LogExcerpt } from "./logs.ts";
 import { surroundingsPlot } from "./surroundings-plot.ts";
 
-/** With the script and the style sheet that it needs, the section stays under 200 KB. */
-const SECTION_MAX_BYTES = 144_000;
+/** With the first screen, the script and the style sheet, the section stays under 200 KB. */
+const SECTION_MAX_BYTES = 136_000;
 /** A smaller share of the surrounding operations is not worth its plot. */
 const SHARE_MIN = 0.01;
 const LISTED_MAX = 40;

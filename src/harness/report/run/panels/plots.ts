@@ -12,7 +12,7 @@ import type { MemberGroup } from "./groups.ts";
 const POINTS_MAX = 48;
 const USUAL_QUANTILE = 0.85;
 const HEADROOM = 1.3;
-const SMALL = { kind: "lines", height: 88 } as const;
+const SMALL = { kind: "lines", height: 130 } as const;
 
 /** The result of `loadedSpans`. */
 type Spans = ReadonlyMap<string, Span>;

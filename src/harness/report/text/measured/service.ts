@@ -93,7 +93,7 @@ function serviceText(who: string, services: readonly Service[]): string | null {
 function othersText({ classes }: SideSummary, services: readonly Service[]): string | null {
   if (services.length === 0 || services.some(({ isStopped }) => isStopped))
     return serviceText(SIDE_NAMES.others, services);
-  const [failed] = errorRemarks(classes);
+  const [failed] = errorRemarks(classes, " of their requests");
   return `${SIDE_NAMES.others} kept serving${failed === undefined ? "" : ` (${failed})`}`;
 }
 
@@ -136,9 +136,9 @@ function watchService(own: Measured | SideSummary, whole: Measured): readonly Se
   return [{ name: EVENTS, isStopped: hasNoPuts || silenceText(own) !== null, medianNs: p50Ns, remarks: [] }];
 }
 
-function errorRemarks(classes: readonly ClassSummary[]): readonly string[] {
+function errorRemarks(classes: readonly ClassSummary[], ofWhat = ""): readonly string[] {
   const [errors, requests] = [errorsOf(classes), requestsOf(classes)];
-  return errors > 0 && errors >= ERRORS_MIN * requests ? [`${formatShare(errors, requests)} failed`] : [];
+  return errors > 0 && errors >= ERRORS_MIN * requests ? [`${formatShare(errors, requests)}${ofWhat} failed`] : [];
 }
 
 function staleText(ns: number): string {
