@@ -227,6 +227,20 @@ test("a carried value is not taken for another client's", () => {
   script.expect("invalid");
 });
 
+test("another client's delete of a carried key prevents a pass, and the key is still checked afterwards", () => {
+  const script = started();
+  script.isExclusive = false;
+  script.watch();
+  script.deliver(FIRST);
+  script.pass();
+  script.deliver({ value: "", createRevision: 0, modRevision: ++script.revision, version: 0 });
+  script.pass();
+  script.get("x", null);
+  script.expect("unknown");
+  script.get("x", FIRST);
+  script.expect("invalid");
+});
+
 test("a serializable read may not go back behind its own client's released response", () => {
   for (const [client, verdict] of [
     [1, "invalid"],

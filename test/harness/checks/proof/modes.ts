@@ -2,6 +2,7 @@
 import { checkImported } from "../../../../src/harness/checks/imported/check.ts";
 import { type RunChecksOptions, runChecks } from "../../../../src/harness/checks/run-checks.ts";
 import type { CheckResult } from "../../../../src/harness/model/verdict.ts";
+import { readObject } from "../../../../src/harness/stored/import/robustness-fields.ts";
 import { decodeOperation } from "../../../../src/harness/stored/import/robustness-operation.ts";
 import { decodeWatch } from "../../../../src/harness/stored/import/robustness-watch.ts";
 import { checkInEpochs } from "../epochs/equivalence.ts";
@@ -43,7 +44,12 @@ export interface Outcome {
 export function outcomeIn({ mode, steps, epochs }: Checking, generated: Generated): Outcome {
   if (mode === "robustness") {
     const { operations, watches } = reportOf(generated.records);
-    const records = [...operations.flatMap(decodeOperation), ...watches.flatMap(decodeWatch)];
+    const requests = operations.map(readObject).flatMap(decodeOperation);
+    const defaults = { omitsFalse: true, endNs: Number.MAX_SAFE_INTEGER };
+    const records = [
+      ...requests,
+      ...watches.flatMap((json, watcher) => decodeWatch(readObject(json), watcher, defaults)),
+    ];
     const entries = records.map((record, line) => ({ record, source: { file: "report", line } }));
     const history = { model: "etcd", entries, hasAllClients: true, doubts: [] } as const;
     const { checks } = checkImported(history, { steps, expired: () => false }, () => 0);
