@@ -1,6 +1,6 @@
 /** Tests the refusals of image targets, and of etcd-ts in place of Go etcd, that need no Docker engine. */
 import assert from "node:assert/strict";
-import { symlinkSync, writeFileSync } from "node:fs";
+import { realpathSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { shellWord } from "../../src/base/shell-word.ts";
@@ -33,7 +33,10 @@ test("etcd-ts is refused as a binary of Go etcd", async () => {
   symlinkSync(join(PACKAGE_FOLDER, "dist/src/etcd/main.js"), link);
   const { code, stderr } = await place.run("--target", `etcd=${link}`).ended;
   assert.equal(code, 69, stderr);
-  assert.ok(stderr.includes(`is etcd-ts, not Go etcd: name it as ${shellWord(`ts=${PACKAGE_FOLDER}`)}\n`), stderr);
+  assert.ok(
+    stderr.includes(`is etcd-ts, not Go etcd: name it as ${shellWord(`ts=${realpathSync(PACKAGE_FOLDER)}`)}\n`),
+    stderr,
+  );
 });
 
 test("an image that only a file names does not reach the engine without --trust", async (t) => {

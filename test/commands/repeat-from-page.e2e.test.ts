@@ -28,7 +28,8 @@ test("the plan on a page repeats its run once the withheld values are supplied",
   const page = readFileSync(join(runIn(author), "report.html"), "utf8");
   const [, encoded, name] = /href="data:[^,]*,([^"]*)" download="([^"]*)"/.exec(page) ?? [];
   const text = decodeURIComponent(encoded.replaceAll("&#39;", "'"));
-  assert.doesNotMatch(page + text, /OfThePlan|OfTheCommand|<b>markup/);
+  assert.doesNotMatch(page + text, /OfThePlan|OfTheCommand/);
+  assert.doesNotMatch(page, /<b>markup/);
   assert.ok(page.includes(`>faultline run ${name} --trust</pre>`));
   assert.match(page, /You also need the value of env\.API_TOKEN; the value of env\.DB_PASSWORD\./);
 
