@@ -238,7 +238,7 @@ test("overlapping faults hit the members of both, and a fault on all members hid
     "put@hit.run.outage": 8 * SECOND,
     "watch@others.run.max": 5 * MS,
   });
-  assert.equal(run.titles.at(-1), "during faults, all members");
+  assert.equal(run.titles.at(-1), "other faults, all members");
   assert.equal(run.samples.overview.faultsWithoutSides.durationNs, 13 * SECOND);
 });
 

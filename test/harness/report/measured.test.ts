@@ -55,6 +55,14 @@ test("of several faults, the one that stopped a service is described", () => {
   assert.match(sentencesWith({ stretches })[1], /^During partition-leader \(1 of 2 faults\), the hit member n1 /);
 });
 
+test("a fault that stops nothing is described by the medians", () => {
+  const [, service] = sentencesWith({ stretches: [{ ...CALM, name: "slow", faults: ["slow"] }] });
+  assert.match(
+    service,
+    /^During slow, the members served linearizable reads in a median of \d+ µs, serializable reads in \d+ µs, writes in \S+ ms and watch events in \S+ ms\.$/,
+  );
+});
+
 test("what a run did not measure is left out", () => {
   const classes = CALM.classes.filter((one) => one.class === "get-linearizable");
   const only = { ...CALM, classes, watchDelivery: { count: 0, p50Ns: null } };

@@ -49,7 +49,8 @@ type MeasuredRow =
 
 const DURING_FAULTS = "during faults";
 const AFTER_FAULTS = "after faults";
-const WITHOUT_SIDES = "all members";
+/** The time in which faults hit all members or none, in a run that also has sides. */
+const WITHOUT_SIDES = { name: "other faults", who: "all members" } as const;
 export const WATCH_LABEL = "watch delivery";
 
 /** The measurements of all members in one period. */
@@ -118,7 +119,7 @@ function faultPeriods(faults: PooledPeriod, withoutSides: IntervalSummary | unde
       side: side.name,
       rows: requestRows(side, faults, true),
     })),
-    ...pooled(name, withoutSides).map((period) => ({ ...period, who: WITHOUT_SIDES })),
+    ...pooled(name, withoutSides).map((period) => ({ ...period, ...WITHOUT_SIDES })),
   ].filter(({ rows }) => rows.length > 0);
 }
 

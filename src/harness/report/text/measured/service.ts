@@ -33,7 +33,7 @@ const EVENTS = "watch events";
 interface Service {
   readonly name: string;
   readonly isStopped: boolean;
-  /** Null if there were too few samples, and for writes, which may be of several classes. */
+  /** Null if there were too few samples. Of writes, it is that of the most frequent class. */
   readonly medianNs: number | null;
   /** What qualifies the service, such as "up to 3.12 s stale". */
   readonly remarks: readonly string[];
@@ -74,7 +74,10 @@ function hitName(hit: SideSummary, sides: readonly SideSummary[]): string {
 function serviceText(who: string, services: readonly Service[]): string | null {
   if (services.length === 0) return null;
   const stopped = services.filter(({ isStopped }) => isStopped).map(({ name }) => name);
-  const served = services.filter(({ isStopped }) => !isStopped);
+  // What has no median goes last, so that it does not seem to share the next one.
+  const served = services
+    .filter(({ isStopped }) => !isStopped)
+    .sort((a, b) => Number(a.medianNs === null) - Number(b.medianNs === null));
   const listed = (textOf: (service: Service) => string): string =>
     ALL_OF.format(served.map((one) => textOf(one) + (one.remarks.length > 0 ? ` (${one.remarks.join(", ")})` : "")));
   if (stopped.length > 0) {
@@ -124,7 +127,9 @@ function writeService(classes: readonly ClassSummary[]): readonly Service[] {
   if (writes.length === 0) return [];
   // A class of a few requests may have had them all in the fault's first moment, which is no proof of service.
   const main = writes.reduce((most, one) => (requestsOf([one]) > requestsOf([most]) ? one : most));
-  return [{ name: WRITES, isStopped: isUnavailable(main, true), medianNs: null, remarks: errorRemarks(writes) }];
+  return [
+    { name: WRITES, isStopped: isUnavailable(main, true), medianNs: main.latency.p50Ns, remarks: errorRemarks(writes) },
+  ];
 }
 
 /** Nothing if no put was there to be delivered, or if these members had no watchers. */
