@@ -4,6 +4,8 @@
 const PRECISE_BELOW_MS = 5;
 /** A round trip may be off by the sum of these: a time, and a share of the requested one. */
 const TOLERANCE = { ms: 0.4, share: 0.25 } as const;
+/** Two ordinary timers add this much to a round trip even on an idle host, so it is no sign of a busy one. */
+const ORDINARY_TIMERS_MS = 2;
 
 export const WHOLE_MILLISECONDS = "Shopify's Toxiproxy is only exact to a millisecond, so use --proxy embedded";
 export const BUSY_HOST = "a busy host can cause that, so repeat the run on an idle one";
@@ -42,7 +44,9 @@ export function isPreciseRoundTrip(rttMs: number): boolean {
  */
 export function isFarOff({ requestedMs, measuredMs }: MeasuredRoundTrip): boolean {
   if (measuredMs === null) return false;
-  const toleranceMs = TOLERANCE.ms + TOLERANCE.share * requestedMs;
+  const timersMs =
+    measuredMs > requestedMs && requestedMs > 0 && !isPreciseRoundTrip(requestedMs) ? ORDINARY_TIMERS_MS : 0;
+  const toleranceMs = TOLERANCE.ms + TOLERANCE.share * requestedMs + timersMs;
   return Math.abs(measuredMs - requestedMs) > toleranceMs || measuredMs < requestedMs / 2;
 }
 
