@@ -37,7 +37,9 @@ async function takeScreenshot(report: string, picture: string, first: string, la
   const page = new Page(browser);
   try {
     await page.open(pathToFileURL(report).href, { width: 1100, height: 900, dark: false });
-    await page.until("document.querySelector('[data-plots]') === null || document.documentElement.classList.contains('scripted')");
+    await page.until(
+      "document.querySelector('[data-plots]') === null || document.documentElement.classList.contains('scripted')",
+    );
     await page.evaluate("document.documentElement.style.scrollbarWidth = 'none'");
     await page.evaluate("document.querySelector('nav')?.style.setProperty('position', 'static')");
     await page.evaluate("document.querySelector('.surroundings')?.setAttribute('open', '')");
@@ -58,7 +60,7 @@ if (process.argv[1] === import.meta.filename) {
     },
   });
   if (values["first-screen"] !== undefined)
-    await takeScreenshot(await writeReport(values["first-screen"]), "docs/report.webp", "header", "header .tiles");
+    await takeScreenshot(await writeRunReport(values["first-screen"]), "docs/report.webp", "header", "header .tiles");
   else if (values.counterexample !== undefined)
     await takeScreenshot(
       await writeRunReport(values.counterexample),
