@@ -9,9 +9,9 @@ import { comparisonDocument, saveComparison } from "../../../../src/harness/benc
 import { durabilityEvidence } from "../../../../src/harness/bench/compare/syncs.ts";
 import type { Threshold, ThresholdResult } from "../../../../src/harness/model/threshold.ts";
 import { sectionsMarkdown } from "../../../../src/harness/report/document/markdown.ts";
+import { foldScript } from "../../../../src/harness/report/plot/script.ts";
 import { metricWords } from "../../../../src/harness/report/text/metric-change.ts";
 import { slowTest } from "../../../support/effort.ts";
-import { foldScript } from "../../../../src/harness/report/plot/script.ts";
 import { comparisonOf, comparisonPage, pairsWith } from "./comparisons.ts";
 import { CAPACITY, CPU, findingsOf, MEMORY, P50, P99, PUT_P50, pairOf, WATCH_P50 } from "./simulated.ts";
 
