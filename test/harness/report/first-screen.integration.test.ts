@@ -90,7 +90,7 @@ test("a page opens on its verdict and its proof", { skip: NO_BROWSER }, async (t
     await t.test(title, async () => {
       const url = pathToFileURL(await write()).href;
       await page.open(url, LAPTOP);
-      await page.until("!document.querySelector('script') || document.querySelector('.scripted')");
+      await page.until("!document.querySelector('[data-plots]') || document.querySelector('.scripted')");
       for (const selector of [".badge", "h1", proof]) {
         const bottom = Number(
           await page.evaluate(`document.querySelector("header ${selector}")?.getBoundingClientRect().bottom`),
