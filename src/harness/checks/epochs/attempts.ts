@@ -25,6 +25,7 @@ import { type Anomaly, MODEL_CHECKS } from "../replay/anomaly.ts";
 import type { Archive, UnknownWrite } from "./archive.ts";
 import { leasesNamedIn, recallLeases } from "./leases.ts";
 import { recallWrites, tradePlaces, usedWrites } from "./unknown-writes.ts";
+import { unfinishedSessions } from "./watches.ts";
 import type { Window } from "./window.ts";
 
 const IN_FLIGHT = { kind: "unknown", reason: "it may have been in flight at the end of the epoch" } as const;
@@ -49,21 +50,33 @@ export interface Attempt extends Comparison {
   /** The writes that the archive lacks, or has in an outdated state. */
   readonly unarchived: readonly UnknownWrite[];
   /** Set if its anomalies are held back. The log may then be wrong, so the epoch must release nothing. */
-  readonly awaitsGrants?: true;
+  readonly awaitsRecords?: true;
 }
 
 /**
- * A grant is recorded when it ends, so a segment may lack one that has taken effect. Like the check `lease`, the model
- * waits for such records: it holds recent anomalies back if grants in flight would explain them.
+ * Two kinds of records can explain an anomaly from a later segment: a grant, which is recorded when it ends, and the
+ * event of another client's delete. Like the check `lease`, the model waits for them, and holds recent anomalies back.
  */
 export function compareWindow(inputs: Inputs): Attempt {
   const result = bestAttempt(inputs);
   const { history } = result.replay;
   const isRecent = ({ source }: Anomaly): boolean =>
     (typeof source === "number" ? history.endNs(source) : source.atNs) >= inputs.settledNs;
-  const { leases } = history.recorded;
-  if (inputs.isLast || leases.length === 0 || !hasViolation(result) || !result.anomalies.ofWindow.every(isRecent))
-    return result;
+  if (inputs.isLast || !hasViolation(result) || !result.anomalies.ofWindow.every(isRecent)) return result;
+  if (!mayAwaitDelete(result) && !isExplainedByGrants(inputs, history.recorded.leases)) return result;
+  return { ...result, anomalies: new Anomalies(history), isRefuted: false, awaitsRecords: true };
+}
+
+/** Whether some watcher has yet to reach the anomalies, so that it may still show a delete before them. */
+function mayAwaitDelete({ replay: { history, gaps }, anomalies }: Comparison): boolean {
+  if (!gaps.otherClients.mayDeleteOurs) return false;
+  const reached = unfinishedSessions(history).reduce((lowest, { last }) => Math.min(lowest, last), Infinity);
+  return anomalies.ofWindow.every(({ revision }) => revision > reached);
+}
+
+/** Whether grants that are still in flight would remove every violation. */
+function isExplainedByGrants(inputs: Inputs, leases: readonly LeaseRecord[]): boolean {
+  if (leases.length === 0) return false;
   // Each id may have begun one more lifetime than the window shows, and another after each revocation.
   const assumed = leases
     .filter(({ action }) => action === "grant" || action === "revoke")
@@ -75,8 +88,7 @@ export function compareWindow(inputs: Inputs): Attempt {
         outcome: IN_FLIGHT,
       }),
     );
-  if (hasViolation(bestAttempt({ ...inputs, assumed }))) return result;
-  return { ...result, anomalies: new Anomalies(history), isRefuted: false, awaitsGrants: true };
+  return !hasViolation(bestAttempt({ ...inputs, assumed }));
 }
 
 function bestAttempt(inputs: Inputs): Attempt {

@@ -120,7 +120,7 @@ function cutWindow(
   const hasWaited = history.recorded.events.some(
     ({ kind, atNs }) => kind === "watchers-waited" && atNs < window.completeNs,
   );
-  const canCut = !gaps.outside.exists && !hasWaited && !attempt.awaitsGrants;
+  const canCut = !gaps.outside.exists && !hasWaited && !attempt.awaitsRecords;
   // An event at the compaction revision may have the state before it as its prev_kv.
   const floorMax = Math.min((servable.marks[0]?.revision ?? 0) - 1, floorOfWatches(history, settlement));
   const cut = new Cut(attempt, settlement, canCut ? window.completeNs : -Infinity, floorMax);

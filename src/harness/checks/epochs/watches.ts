@@ -10,12 +10,16 @@ import { changesIn } from "../replay/watches.ts";
 import type { Cut } from "./cut.ts";
 import type { Settlement } from "./settlement.ts";
 
+/** The latest session of each watcher that may deliver more events. */
+export function unfinishedSessions(history: IndexedHistory): readonly Session[] {
+  const latest = new Map(history.sessions.map((session) => [session.watcher, session]));
+  return [...latest.values()].filter((session) => mayContinue(history, session));
+}
+
 /** The highest floor that leaves each watch the changes that it has yet to deliver, with the states before them. */
 export function floorOfWatches(history: IndexedHistory, settlement: Settlement): number {
-  const latest = new Map(history.sessions.map((session) => [session.watcher, session]));
-  const unfinished = [...latest.values()].filter((session) => mayContinue(history, session));
   let needed = Infinity;
-  for (const sessions of groupBy(unfinished, ({ selects }) => JSON.stringify(selects)).values()) {
+  for (const sessions of groupBy(unfinishedSessions(history), ({ selects }) => JSON.stringify(selects)).values()) {
     const { selects } = sessions[0] as Session;
     const changes = changesIn(history.store, selects);
     const nextUnsettled = settlement.nextUnsettledIn(selects);

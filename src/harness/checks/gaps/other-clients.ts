@@ -23,13 +23,13 @@ export class OtherClients {
   /** The keys that the history puts, if they were needed. */
   readonly #ours = new Set<Key>();
   /** The applications that share a launched store belong to the plan, so only a running cluster has such clients. */
-  readonly #mayDeleteOurs: boolean;
+  readonly mayDeleteOurs: boolean;
 
   constructor(history: IndexedHistory, observed: ObservedChanges) {
     const { operations, entries, store } = history;
     this.mayBeAnywhere = !history.isExclusive && history.recorded.header.run === "";
     const isLaunched = history.recorded.events.some(({ kind, atNs }) => kind === "member-started" && atNs === 0);
-    this.#mayDeleteOurs = !history.isExclusive && !isLaunched;
+    this.mayDeleteOurs = !history.isExclusive && !isLaunched;
     const foreign = new Map<Key, Set<Value>>();
     for (const { key, value } of history.isExclusive ? [] : [...observed.pins.values()].flat())
       foreign.set(key, (foreign.get(key) ?? new Set()).add(value));
@@ -60,7 +60,7 @@ export class OtherClients {
    */
   deletableKeys(pins: readonly Fact[]): readonly Key[] {
     const own = pins.filter(({ key }) => !this.sharedKeys.has(key));
-    return this.#mayDeleteOurs && own.every(({ kind }) => kind === "delete") ? own.map(({ key }) => key) : [];
+    return this.mayDeleteOurs && own.every(({ kind }) => kind === "delete") ? own.map(({ key }) => key) : [];
   }
 
   /** Whether another client may have written the key. */

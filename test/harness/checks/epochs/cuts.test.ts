@@ -241,6 +241,22 @@ test("another client's delete of a carried key prevents a pass, and the key is s
   script.expect("invalid");
 });
 
+test("a missing key waits for a late watcher, which may yet show another client's delete", () => {
+  for (const isShown of [true, false]) {
+    const script = started();
+    script.isExclusive = false;
+    script.watch();
+    script.deliver(FIRST);
+    script.pass();
+    const modRevision = ++script.revision;
+    script.get("x", null);
+    script.pass();
+    if (isShown) script.deliver({ value: "", createRevision: 0, modRevision, version: 0 });
+    script.pass();
+    script.expect(isShown ? "unknown" : "invalid");
+  }
+});
+
 test("a serializable read may not go back behind its own client's released response", () => {
   for (const [client, verdict] of [
     [1, "invalid"],
