@@ -86,7 +86,10 @@ export type RunEvent = { readonly atNs: number } & (
   | { readonly kind: "slice-started" | "slice-ended"; readonly phase: string }
   /** `downSinceNs` is when the member's previous process exited. Absent for its first one, and up to 0.3.0. */
   | { readonly kind: "member-started"; readonly member: string; readonly pid: number; readonly downSinceNs?: number }
-  /** An external member's address has begun to respond with another id, and the member list agrees. Ids are in hex. */
+  /**
+   * An external member's address has begun to respond with another id, and the member list agrees. Ids are in hex.
+   * Absent up to 0.9.0.
+   */
   | { readonly kind: "member-replaced"; readonly member: string; readonly formerId: string; readonly memberId: string }
   /**
    * A member's process exited. `planned` is true if the plan caused that, `crashed` if it ended without any signal from
