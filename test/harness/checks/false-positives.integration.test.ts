@@ -44,5 +44,9 @@ for (const name of UNDECIDED)
   test(`${name} is inconclusive, and the result says why`, async () => {
     const { code, stdout, stderr } = await faultline("check", join(FOLDER, `${name}.jsonl`));
     equal(code, 3, stdout + stderr);
-    match(stdout.replace(/\s+/g, " "), /depend on the store's state before the history/);
+    const why =
+      name === "other-clients-older-key"
+        ? /a watcher saw the delete of k .* may be another client's/
+        : /depend on the store's state before the history/;
+    match(stdout.replace(/\s+/g, " "), why);
   });

@@ -13,6 +13,11 @@ import { type FakeSuiteRunner, fakeSuiteRunner } from "./fake-runner.ts";
 const RELEASED = "test/harness/suite/4c182dc0";
 const SUITE = join(RELEASED, "suite.yaml");
 const METRIC = { name: "put.steady.p50", unit: "ns", better: "lower", revision: 2, path: "direct" } as const;
+/** The suite lists these too, and cannot pass unless a run measures them. */
+const STEADY_METRICS = [
+  { name: "request.steady.cpu", unit: "ns", better: "lower", path: "direct", value: 1.5e6 },
+  { name: "put.steady.errors", unit: "share", better: "lower", value: 0 },
+] as const;
 
 /** The first `count` suite runs, moved to the past, to this host, and to a target that it is sure to have. */
 function withHistory(t: TestContext, count = 9): FakeSuiteRunner {
@@ -42,7 +47,9 @@ async function exitCodes(
 ): Promise<string> {
   let codes = "";
   for (const ms of valuesMs)
-    codes += (await fake.run(suite, () => ({ figures: [{ ...METRIC, ...method, value: ms * 1e6 }] }))).exitCode;
+    codes += (
+      await fake.run(suite, () => ({ figures: [{ ...METRIC, ...method, value: ms * 1e6 }, ...STEADY_METRICS] }))
+    ).exitCode;
   return codes;
 }
 
