@@ -4,7 +4,7 @@ import { ProgressDeadline } from "../../base/progress-deadline.ts";
 import { RECENT_OPERATIONS } from "../history/recorder.ts";
 import type { ApiRow } from "../model/api-rows.ts";
 import { isBatched, valuesIn } from "../model/data-set.ts";
-import { classifyError } from "../model/etcd-errors.ts";
+import { classifyError, isRefusalUnder } from "../model/etcd-errors.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Profile } from "../model/store-traits.ts";
 import { GET_LINEARIZABLE, UPDATE } from "./kv.ts";
@@ -165,7 +165,7 @@ async function sendAll(
       if (operations.isOk(row)) continue;
       retries.push(index);
       failure = `${operations.texts.members.text(operations.member.get(row))}: ${operations.reason(row)}`;
-      if (classifyError(failure) === "no-space") return failure;
+      if (classifyError(failure) === "no-space" || isRefusalUnder("max-request-bytes", failure)) return failure;
     }
     if (signal.aborted || (fresh === count && retries.length === 0)) return null;
     if (isExpired()) return failure;

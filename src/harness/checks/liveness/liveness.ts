@@ -7,6 +7,7 @@
 import type { Interval, Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import { type AccountEntry, isOfLoad, shapeLabel, WATCH_STREAM } from "../../model/account.ts";
+import { isRefusalUnder } from "../../model/etcd-errors.ts";
 import { type RunEvent, wasCutShort } from "../../model/events.ts";
 import { formatCount, formatPercent, plural } from "../../model/format.ts";
 import { pastAndFinalMembers } from "../../model/membership.ts";
@@ -144,6 +145,8 @@ export function checkLiveness(
   const preload = events.find((event) => event.kind === "preloaded");
   if (preload?.failure !== undefined) {
     const summary = `No phase ran: the preload gave up after ${plural(preload.keys, "key")} (${oneLine(preload.failure)})`;
+    if (isRefusalUnder("max-request-bytes", preload.failure))
+      return [doubt("request-limit", `${summary}, because its puts exceed the store's max-request-bytes`), ...notes];
     return [doubt("preload-failed", summary), ...notes];
   }
   const lacksProbe = options.account !== undefined && has("fault-injected") && !has("recovery-probed");

@@ -306,7 +306,7 @@ const accepted = z.strictObject({
     .describe("The name of the entry that regressed. A former name of the entry also works. Default: every plan.")
     .optional(),
   target: target
-    .describe("The target that regressed, written exactly as the suite runs it. Default: every target.")
+    .describe("The target that regressed. Any path to the same file also works. Default: every target.")
     .optional(),
   metric: z.string().describe("The metric that regressed. Default: every metric.").optional(),
   reason: z.string().max(500).describe("A note for readers of the suite file.").optional(),

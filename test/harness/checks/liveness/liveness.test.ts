@@ -617,6 +617,8 @@ test("requests outside the measured intervals do not count", () => {
 
 test("a run whose preload gave up cannot pass", () => {
   assert.equal(causeOf({ events: [{ atNs: 0, kind: "preloaded", keys: 1, failure: INTERNAL }] }), "preload-failed");
+  const failure = "n1: invalid argument: etcdserver: request is too large";
+  assert.equal(causeOf({ events: [{ atNs: 0, kind: "preloaded", keys: 0, failure }] }), "request-limit");
 });
 
 test("in an early release's run, a missing revision fails unless an exit or a signal explains it", () => {
