@@ -263,8 +263,8 @@ export class Supervisor {
     // A sanitizer's reports are logged failures, so the error code that it then exits with counts as 0.
     const isGraceful = isServerCrash && exit.signal === null && exitedOverReports(log, wasAskedToExit);
     const isExplained = explanation !== null || (isGraceful && wasAskedToExit);
-    const refusal = isServerCrash && !this.#stopped ? refusedFlagAtExit(log, exit) : null;
-    const planned = refusal === null && (acceptPanic?.(reason) === true || isArmedKill || expected || isExplained);
+    const refusal = isServerCrash && !expected ? refusedFlagAtExit(log, exit) : null;
+    const planned = expected || (refusal === null && (acceptPanic?.(reason) === true || isArmedKill || isExplained));
     const crashed = !planned && !isGraceful && (await this.#isFailure(exit, reason));
     this.#crashed = crashed;
     const dump = this.#wasSentQuit && GOROUTINE_HEADER.test(log) ? { hasDump: true } : {};
