@@ -1,7 +1,7 @@
 /**
  * The step of `npm run build` that bundles each program into one script, with its position table, its code cache and
- * the licences of the packages in it, and does the same for testcontainers. A bundle is rebuilt only if one of its
- * inputs has changed. `--servers` builds only what a source target runs.
+ * the licences of the packages in it, and does the same for testcontainers and Vega. A bundle is rebuilt only if one of
+ * its inputs has changed. `--servers` builds only what a source target runs.
  *
  * The package leaves out the code cache of the server with mutants and test hooks. That saves 3 MB of every
  * installation, and costs about 50 ms at each start of such a member.
@@ -9,7 +9,7 @@
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import { build, type Plugin } from "esbuild";
+import { type BuildOptions, build, type Plugin } from "esbuild";
 import { exitAfterOutput } from "../env/node/exit.ts";
 import { positionsFile } from "../env/node/source-positions.ts";
 import { replaceFile, writeCodeCache } from "./code-cache.ts";
@@ -54,6 +54,8 @@ const TRIMMED: Readonly<Record<string, string>> = {
 
 /** Where `loadTestcontainers` finds the bundle. It is outside this folder, which the server's image contains. */
 const TESTCONTAINERS_FILE = join(ROOT, "dist/src/harness/runtimes/docker/engine/testcontainers.bundle.cjs");
+/** Where `loadVega` finds the bundle. */
+const VEGA_FILE = join(ROOT, "dist/src/harness/report/document/vega.bundle.cjs");
 /**
  * What testcontainers loads for features that the harness never uses, some of it native: SSH (the harness relays a
  * remote engine to a local socket), gRPC for BuildKit (it uses the classic builder), undici for waiting on an HTTP
@@ -136,7 +138,7 @@ async function writeBundle(program: Program): Promise<readonly string[]> {
 }
 
 /** Installed as a package, testcontainers and its dependencies would be a quarter of an installation. */
-async function writeTestcontainers(): Promise<readonly string[]> {
+function writeTestcontainers(): Promise<readonly string[]> {
   const withoutUnused: Plugin = {
     name: "without-unused",
     setup(plugin) {
@@ -144,23 +146,38 @@ async function writeTestcontainers(): Promise<readonly string[]> {
       plugin.onLoad({ filter: /./, namespace: "unused" }, () => ({ contents: "" }));
     },
   };
-  const { outputFiles, metafile, warnings } = await build({
+  return writeLibrary(TESTCONTAINERS_FILE, {
     entryPoints: ["testcontainers"],
+    platform: "node",
+    plugins: [withoutUnused],
+  });
+}
+
+/**
+ * Vega consists of thirty packages whose ranges of versions can conflict, and npm then installs many copies of them.
+ * Its build for browsers draws the same SVG, and does not look for the native package `canvas`.
+ */
+function writeVega(): Promise<readonly string[]> {
+  const contents = `export * as vega from "vega"; export * as vegaLite from "vega-lite";`;
+  return writeLibrary(VEGA_FILE, { stdin: { contents, resolveDir: ROOT }, platform: "browser" });
+}
+
+async function writeLibrary(file: string, options: BuildOptions): Promise<readonly string[]> {
+  const { outputFiles, metafile, warnings } = await build({
+    ...options,
     absWorkingDir: ROOT,
     bundle: true,
-    platform: "node",
     format: "cjs",
     target: "node20.19",
     minifyWhitespace: true,
     lineLimit: 200,
-    plugins: [withoutUnused],
     metafile: true,
     write: false,
   });
-  if (warnings.length > 0) throw new Error("bundling testcontainers caused warnings");
+  if (warnings.length > 0) throw new Error(`bundling ${relative(ROOT, file)} caused warnings`);
   const inputs = Object.keys(metafile.inputs);
-  replaceFile(`${TESTCONTAINERS_FILE}.licenses.txt`, licences(inputs));
-  replaceFile(TESTCONTAINERS_FILE, outputFiles[0]?.text as string);
+  replaceFile(`${file}.licenses.txt`, licences(inputs));
+  replaceFile(file, outputFiles[0]?.text as string);
   return inputs;
 }
 
@@ -190,5 +207,6 @@ else
   await Promise.all([
     ...PROGRAMS.map(updateProgram),
     update("testcontainers", [TESTCONTAINERS_FILE], writeTestcontainers),
+    update("vega", [VEGA_FILE], writeVega),
   ]);
 await exitAfterOutput();

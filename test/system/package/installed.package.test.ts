@@ -201,6 +201,15 @@ test("the package has exactly the declaration files that its exports reach, and 
   assert.deepEqual(shipped, [...reached].sort());
 });
 
+test("a chart is drawn from Vega's bundle alone", async () => {
+  assert.ok(!existsSync(join(project, "node_modules/vega")));
+  const { chartsImage } = await import(
+    join(project, "node_modules/faultline/dist/src/harness/report/document/chart.js")
+  );
+  const svg = await chartsImage({ title: "Reads", data: { values: [{ ms: 3 }] }, mark: "point" });
+  assert.match(svg, /^<svg.*>Reads</s);
+});
+
 test("testcontainers works from its bundle alone, which comes with the licence of every package in it", async () => {
   const engine = join(project, "node_modules/faultline/dist/src/harness/runtimes/docker/engine");
   assert.ok(!existsSync(join(project, "node_modules/testcontainers")));

@@ -1,6 +1,7 @@
 /** Renders the summary charts of benchmarks, which are Vega-Lite specifications, to SVG without a browser. */
 import type { Config, TopLevelSpec } from "vega-lite";
 import { type Html, html, raw } from "./html.ts";
+import { loadVega } from "./vega.ts";
 
 export interface Chart {
   readonly title: string;
@@ -55,9 +56,9 @@ export function chartsImage(spec: TopLevelSpec): Promise<string> {
 }
 
 async function svgOf(spec: TopLevelSpec): Promise<string> {
-  // Vega takes long to load, and most results have no chart.
-  const { Error: ErrorLevel, parse, View } = await import("vega");
-  const { compile } = await import("vega-lite");
+  const { vega, vegaLite } = loadVega();
+  const { Error: ErrorLevel, parse, View } = vega;
+  const { compile } = vegaLite;
   const view = new View(parse(compile(spec, { config: CONFIG }).spec), { renderer: "none", logLevel: ErrorLevel });
   try {
     return (await view.toSVG()).replace(
