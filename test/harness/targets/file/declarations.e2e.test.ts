@@ -123,17 +123,18 @@ test("a short delay of its clients excuses no outage of a store with a promise",
 });
 
 /** Runs a suite's `failover` on a store that promises to do without its only backend within 30 s. */
-async function failoverWith(entry: object) {
+async function failoverWith(entry: object, settings = {}) {
   const availability = { recoveryTime: "30s", mayLose: { backend: "all" } };
   const store = write("store", { roles: BEHIND_FRONT, availability });
-  const set = { leases: null, locks: null, api: null, kubernetes: null, "faults.1": null };
+  const set = { leases: null, locks: null, api: null, kubernetes: null, "faults.1": null, ...settings };
   const suite = write("gate", { budget: "10m", mustFail: null, plans: [{ plan: "failover", set, ...entry }] });
-  const { code, stdout, stderr } = await faultline("suite", suite, "--target", store, ...OUT);
+  const { code, stdout, stderr } = await faultline("suite", suite, "--target", store, "--seed", "1", ...OUT);
   return { code, output: (stdout + stderr).replace(/\s+/g, " ") };
 }
 
 test("a suite's failover that the entry has shortened passes, and warns that it has checked none", async () => {
-  const { code, output } = await failoverWith({ duration: "2s" });
+  // The kill comes halfway, so that the checks have reads even if the backend is not back before the load ends.
+  const { code, output } = await failoverWith({ duration: "2s" }, { "faults.0.at": "45s" });
   equal(code, 0, output);
   match(output, /No failover was checked, although the target file promises one within 30s/);
 });
