@@ -1,7 +1,7 @@
 # The images of etcd-ts (the default stage) and of the embedded Toxiproxy (--target toxiproxy). They share their files.
 # The base needs node, npm, sh and a user "node" with ID 1000. Without access to a registry, run docker/local-base and
 # pass --build-arg BASE=faultline-base:local.
-ARG BASE=node:24-bookworm-slim
+ARG BASE=node:26-bookworm-slim
 
 FROM ${BASE} AS dependencies
 WORKDIR /app

@@ -11,7 +11,7 @@
 # Each member shares its network only with the proxy, so it cannot bypass it. proxies.json defines a client proxy for
 # each member and a peer proxy for each ordered pair: nI dials nJ at the proxy's port 140IJ.
 
-x-base: &base { BASE: "${FAULTLINE_BASE_IMAGE:-node:24-bookworm-slim}" }
+x-base: &base { BASE: "${FAULTLINE_BASE_IMAGE:-node:26-bookworm-slim}" }
 
 # Only n1 builds the members' image, because parallel builds of one tag can fail with "already exists".
 x-member: &member

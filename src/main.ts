@@ -3,11 +3,10 @@
  * The entry point of `faultline`, which alone ends its process. Checks the Node version before importing
  * anything, because an older Node may be unable to parse the rest.
  */
-const NODE_MIN: readonly [number, number] = [20, 19];
+const NODE_MIN = 26;
 
-const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
-if (major < NODE_MIN[0] || (major === NODE_MIN[0] && minor < NODE_MIN[1])) {
-  console.error(`faultline requires Node ${NODE_MIN.join(".")} or newer, but this is ${process.versions.node}`);
+if (Number.parseInt(process.versions.node, 10) < NODE_MIN) {
+  console.error(`faultline requires Node ${NODE_MIN} or newer, but this is ${process.versions.node}`);
   process.exit(69);
 }
 

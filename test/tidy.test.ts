@@ -850,6 +850,14 @@ test("property tests import fast-check through test/support, which configures it
   );
 });
 
+test("every property is awaited, so that it can fail its test", () => {
+  const floating = sourceFiles("test").filter(({ text }) => /[;{}]\n\s*fc\.assert\(/.test(text));
+  assert.deepEqual(
+    floating.map(({ path }) => path),
+    [],
+  );
+});
+
 test("no hand-written source file exceeds 600 lines", () => {
   const long = files
     .filter((file) => !file.path.includes("/gen/"))

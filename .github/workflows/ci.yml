@@ -37,11 +37,11 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
-          node-version: 20
+          node-version: 26
       - uses: actions/setup-go@v7
         with:
           # The release whose standard library instrumented builds rewrite.
-          go-version: "1.26"
+          go-version: "1.27"
           cache: false
       - run: bash .ci/run ${{ matrix.step }}
       - if: failure()

@@ -15,11 +15,11 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v7
         with:
-          node-version: 20
+          node-version: 26
       - uses: actions/setup-go@v7
         with:
           # The release whose standard library instrumented builds rewrite.
-          go-version: "1.26"
+          go-version: "1.27"
           cache: false
       # The steps traefik and kubeadm install their programs with micromamba.
       - uses: mamba-org/setup-micromamba@v2

@@ -1,5 +1,5 @@
 # The image of faultline itself, for job.yaml and for --runtime kubernetes. docs/guide/kubernetes.md has the build command.
-ARG BASE=node:24-bookworm-slim
+ARG BASE=node:26-bookworm-slim
 
 FROM ${BASE}
 WORKDIR /app

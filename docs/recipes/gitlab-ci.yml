@@ -2,9 +2,9 @@
 # to the one that you have, and adapt the lines that are marked CHANGE. Set the CI/CD variable FAULTLINE_PACKAGE to the
 # path or URL of faultline's tarball. The manual says how to build it: docs/guide/ci.md, "Installing".
 faultline:
-  # CHANGE: an image that has Node 20.19 or newer, and the tools that build your store. node:22 has no Go, so
+  # CHANGE: an image that has Node 26 or newer, and the tools that build your store. node:26 has no Go, so
   # for a fork of etcd, use an image that adds Go to it.
-  image: node:22
+  image: node:26
   # CHANGE: allow for your builds, plus the suite's budget of 20 minutes, plus 15 minutes for a run that hangs.
   timeout: 60 minutes
   rules: [{ if: $CI_MERGE_REQUEST_ID }]

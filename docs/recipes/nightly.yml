@@ -19,7 +19,7 @@ jobs:
       - uses: actions/checkout@v7
         with: { fetch-depth: 0 }
       - uses: actions/setup-node@v7
-        with: { node-version: 22 }
+        with: { node-version: 26 }
       # CHANGE: the command that builds your store as bin/etcd. To test published releases, delete this step and the
       # next, and name the releases in --target and --against below.
       - run: make build

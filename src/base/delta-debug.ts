@@ -11,7 +11,7 @@ export async function deltaDebug<Item>(
   if (items.length === 0 || (await reproduces([]))) return [];
   let kept = items;
   for (let size = Math.ceil(kept.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
-    for (let from = 0; from < kept.length; ) {
+    for (let from = 0; from < kept.length;) {
       const without = kept.filter((_, i) => i < from || i >= from + size);
       if (without.length > 0 && (await reproduces(without))) kept = without;
       else from += size;

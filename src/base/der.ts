@@ -35,7 +35,7 @@ export function writeDer(tag: number, ...parts: readonly Uint8Array[]): Uint8Arr
  */
 export function readDer(bytes: Uint8Array): readonly DerValue[] {
   const values: DerValue[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const tag = bytes[at++] as number;
     let length = bytes[at++] ?? Number.NaN;
     if (length === 0x80) throw new CodecError("a DER value has an indefinite length");

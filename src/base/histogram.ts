@@ -49,7 +49,7 @@ export class Histogram {
    * faster than `record` if neighbouring times are close.
    */
   recordSince(fromNs: number, timesNs: readonly number[]): void {
-    for (let first = 0; first < timesNs.length; ) {
+    for (let first = 0; first < timesNs.length;) {
       const lowest = Math.max(0, (timesNs[first] as number) - fromNs);
       assert(lowest >= 0, "a latency is a number", { lowest });
       const index = bucketOf(lowest);

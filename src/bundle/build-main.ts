@@ -115,7 +115,7 @@ async function writeBundle(program: Program): Promise<readonly string[]> {
     bundle: true,
     platform: "node",
     format: "cjs",
-    target: "node20.19",
+    target: "node26",
     banner: { js: `(function (require, bundleHost) { "use strict";` },
     footer: { js: "})" },
     // The first package looks for its native addon beside itself. The server needs yaml only for a configuration file.
@@ -168,7 +168,7 @@ async function writeLibrary(file: string, options: BuildOptions): Promise<readon
     absWorkingDir: ROOT,
     bundle: true,
     format: "cjs",
-    target: "node20.19",
+    target: "node26",
     minifyWhitespace: true,
     lineLimit: 200,
     metafile: true,

@@ -142,7 +142,7 @@ export class WaitQueue {
     const reads = [op.range({ key }), this.#edge(SortOrder.ASCEND)];
     // An absent key has modRevision 0. An existing key is rewritten, so that a delayed `release` fails its modRevision
     // guard.
-    for (let modRevision = 0; ; ) {
+    for (let modRevision = 0; ;) {
       const guard = compare(key, { modRevision });
       const response = await this.#txn({ compare: [guard], success: [put, ...reads], failure: reads });
       if (!response.succeeded) {

@@ -2,7 +2,6 @@
 
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
-import { groupBy } from "../base/group-by.ts";
 import { displayName } from "../env/node/text-files.ts";
 import { comparedPlan } from "../harness/bench/compare/compared-plan.ts";
 import { comparedMetrics, readLimits, withDefaultLimits } from "../harness/bench/compare/limits.ts";
@@ -330,13 +329,13 @@ type MetricName = NonNullable<ReturnType<typeof splitMetricName>>;
  */
 function metricLines(names: readonly MetricName[], intervals: readonly string[]): readonly string[] {
   const braced = (words: readonly string[]): string => (words.length === 1 ? words.join() : `{${words.join()}}`);
-  const subjects = groupBy(names, ({ what, where }) => (intervals.length === 0 ? `${what}.${where}` : what));
+  const subjects = Map.groupBy(names, ({ what, where }) => (intervals.length === 0 ? `${what}.${where}` : what));
   return [...subjects.values()].flatMap((own) => {
-    const measures = [...groupBy(own, ({ measure }) => measure)].map(([measure, all]) => {
+    const measures = [...Map.groupBy(own, ({ measure }) => measure)].map(([measure, all]) => {
       const isInAll = all.length > 1 && all.length === intervals.length;
       return { measure, start: `${own[0]?.what}.${isInAll ? "INTERVAL" : braced(all.map(({ where }) => where))}` };
     });
-    const lines = groupBy(measures, ({ start }) => start);
+    const lines = Map.groupBy(measures, ({ start }) => start);
     return [...lines].map(([start, all]) => `${start}.${braced(all.map(({ measure }) => measure))}`);
   });
 }

@@ -385,8 +385,7 @@ export interface RateLimit {
 
 /** How much history auto-compaction retains: a duration or a number of revisions. */
 export type Retention =
-  | { readonly kind: "time"; readonly ms: number }
-  | { readonly kind: "revisions"; readonly count: number };
+  { readonly kind: "time"; readonly ms: number } | { readonly kind: "revisions"; readonly count: number };
 
 /**
  * Keys and bytes that a large read may process per event-loop turn: a few milliseconds, even before the JIT has warmed

@@ -79,7 +79,7 @@ function valueText({ type, values }: FieldInfo, value: unknown, hex: boolean): s
 export function goQuoted(value: string | Uint8Array): string {
   const bytes = typeof value === "string" ? encodeLosslessly(value) : Buffer.from(value);
   let text = "";
-  for (let i = 0; i < bytes.length; ) {
+  for (let i = 0; i < bytes.length;) {
     const lead = bytes[i] as number;
     const length = lead < 0x80 ? 1 : lead < 0xe0 ? 2 : lead < 0xf0 ? 3 : 4;
     const part = bytes.subarray(i, i + length);

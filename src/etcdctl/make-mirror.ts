@@ -1,7 +1,6 @@
 /** The `make-mirror` command: copies a prefix to another cluster, and then follows its changes. */
 import { Command } from "commander";
 import { bytesAfter } from "../base/bytes.ts";
-import { groupBy } from "../base/group-by.ts";
 import type { Prng } from "../base/prng.ts";
 import type { EtcdClient } from "../client/client.ts";
 import { op } from "../client/txn.ts";
@@ -165,7 +164,7 @@ class Mirror {
   /** Copies the keys as of one revision, the one at which the first page is read. */
   async #copy(): Promise<void> {
     let { key } = this.#range;
-    for (let revision = 0; ; ) {
+    for (let revision = 0; ;) {
       const { header, kvs, more } = await this.#source.kv.range({ ...this.#range, key, revision, limit: PAGE_KEYS });
       revision ||= header?.revision ?? 0;
       for (const kv of kvs) {
@@ -200,5 +199,5 @@ class Mirror {
 }
 
 function byRevision(events: readonly Event[]): Map<number, Event[]> {
-  return groupBy(events, ({ kv }) => kv?.modRevision ?? 0);
+  return Map.groupBy(events, ({ kv }) => kv?.modRevision ?? 0);
 }

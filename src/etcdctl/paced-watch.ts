@@ -21,7 +21,7 @@ export async function* pacedWatch(
   seenRevision = 0,
 ): AsyncGenerator<WatchResponse> {
   let seen = seenRevision;
-  for (let startRevision = request.startRevision; ; ) {
+  for (let startRevision = request.startRevision; ;) {
     const backlog = new Queue<WatchResponse>();
     let bytes = 0;
     let isFull = false;

@@ -16,9 +16,9 @@ test("matches the test vectors of RFC 3720, appendix B.4", () => {
   assert.equal(crc32c(Buffer.from("123456789")), 0xe3069283);
 });
 
-test("matches a bitwise implementation for any slice and any split", () => {
+test("matches a bitwise implementation for any slice and any split", async () => {
   const bytes = fc.uint8Array({ maxLength: 70 });
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, bytes, bytes, (before, middle, after) => {
       const all = Buffer.concat([before, middle, after]);
       const end = before.length + middle.length;

@@ -17,8 +17,8 @@ function filled(values: readonly number[]): Histogram {
   return histogram;
 }
 
-test("every quantile lies within 0.4 % of the sorted array's", () => {
-  fc.assert(
+test("every quantile lies within 0.4 % of the sorted array's", async () => {
+  await fc.assert(
     fc.property(
       fc.array(latency, { minLength: 1, maxLength: 300 }),
       fc.double({ min: 0, max: 1, noNaN: true }),
@@ -31,8 +31,8 @@ test("every quantile lies within 0.4 % of the sorted array's", () => {
   );
 });
 
-test("merged histograms equal one histogram of everything", () => {
-  fc.assert(
+test("merged histograms equal one histogram of everything", async () => {
+  await fc.assert(
     fc.property(latencies, latencies, (left, right) => {
       const merged = filled(left);
       merged.merge(filled(right));
@@ -45,8 +45,8 @@ test("merged histograms equal one histogram of everything", () => {
   );
 });
 
-test("sparse buckets hold exactly the values between their edges, however coarse", () => {
-  fc.assert(
+test("sparse buckets hold exactly the values between their edges, however coarse", async () => {
+  await fc.assert(
     fc.property(latencies, fc.constantFrom(undefined, 1, 8, 128), (values, perOctave) => {
       const buckets = filled(values).sparse(perOctave);
       for (const { lower, upper, count } of buckets)
@@ -72,9 +72,9 @@ test("an empty histogram has no quantile", () => {
   assert.throws(() => new Histogram().quantile(0.5), /empty/);
 });
 
-test("recording times at once equals recording each one's latency", () => {
+test("recording times at once equals recording each one's latency", async () => {
   const steps = fc.array(fc.oneof(fc.integer({ min: -50, max: 5000 }), latency), { maxLength: 200 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 20_000 }), steps, (fromNs, stepsNs) => {
       let atNs = 0;
       const timesNs = stepsNs.map((ns) => (atNs += ns));

@@ -168,10 +168,10 @@ test("report writes the comparison of two runs into the second run's folder", as
 
 test("an unsupported Node version is reported before anything else", async () => {
   const pretend =
-    "data:text/javascript,Object.defineProperty(process,'versions',{value:{...process.versions,node:'18.19.1'}})";
+    "data:text/javascript,Object.defineProperty(process,'versions',{value:{...process.versions,node:'24.19.1'}})";
   const { code, stderr } = await new Faultline(["--version"], ["--import", pretend]).ended;
   assert.equal(code, 69);
-  assert.equal(stderr, "faultline requires Node 20.19 or newer, but this is 18.19.1\n");
+  assert.equal(stderr, "faultline requires Node 26 or newer, but this is 24.19.1\n");
 });
 
 test("an output folder that cannot be created gives exit code 69", async () => {

@@ -45,8 +45,8 @@ function split(bytes: Buffer, cuts: readonly number[]): Buffer[] {
 }
 
 describe("the frame parser", () => {
-  it("finds the same frames however the bytes are split, and their views stay valid", () => {
-    fc.assert(
+  it("finds the same frames however the bytes are split, and their views stay valid", async () => {
+    await fc.assert(
       fc.property(fc.array(frame, { maxLength: 20 }), fc.array(fc.nat(), { maxLength: 40 }), (frames, cuts) => {
         const found: Frame[] = [];
         const parser = new FrameParser(100, {
@@ -91,9 +91,9 @@ class Collector implements MessageSink {
 }
 
 describe("the message reader", () => {
-  it("finds the same messages however the bytes are split", () => {
+  it("finds the same messages however the bytes are split", async () => {
     const messages = fc.array(fc.uint8Array({ maxLength: 200 }), { maxLength: 10 });
-    fc.assert(
+    await fc.assert(
       fc.property(messages, fc.array(fc.nat(), { maxLength: 40 }), (sent, cuts) => {
         const reader = new MessageReader(200);
         const sink = new Collector();

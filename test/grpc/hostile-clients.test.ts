@@ -306,8 +306,8 @@ slowTest("many small responses that waited for a window are sent in linear time"
   assert.ok(stream.written().length > 5 * count);
 });
 
-test("Queue behaves like an array with push and shift", () => {
-  fc.assert(
+test("Queue behaves like an array with push and shift", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: -150, max: 150 }), { maxLength: 12 }), (steps) => {
       const queue = new Queue<number>();
       const model: number[] = [];

@@ -202,8 +202,8 @@ const step = fc.oneof(
 );
 
 describe("HPACK", () => {
-  it("round-trips at any table size, including repeated blocks", () => {
-    fc.assert(
+  it("round-trips at any table size, including repeated blocks", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
         const encoder = new HpackEncoder(4_096);
         const hpack = decoder();
@@ -220,8 +220,8 @@ describe("HPACK", () => {
     );
   });
 
-  it("decodes the same with its cache as a fresh decoder does", () => {
-    fc.assert(
+  it("decodes the same with its cache as a fresh decoder does", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.array(field, { maxLength: 4 }), { maxLength: 12 }), (blocks) => {
         const encoder = new HpackEncoder(256);
         const hpack = decoder(256);
@@ -239,8 +239,8 @@ describe("HPACK", () => {
     );
   });
 
-  it("throws only HpackError on arbitrary input", () => {
-    fc.assert(
+  it("throws only HpackError on arbitrary input", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 5 }), (blocks) => {
         const hpack = decoder(256, 300);
         for (const block of blocks) {
@@ -305,8 +305,8 @@ describe("HPACK refuses", () => {
 });
 
 describe("the Huffman code", () => {
-  it("round-trips, with the length that huffmanLength predicts", () => {
-    fc.assert(
+  it("round-trips, with the length that huffmanLength predicts", async () => {
+    await fc.assert(
       fc.property(text, (value) => {
         const length = huffmanLength(value);
         const coded = Buffer.alloc(length + 4);

@@ -121,7 +121,7 @@ describe("HTTP/1.1 on the same port", () => {
 
   it("survives garbage", async () => {
     await fc.assert(
-      fc.asyncProperty(fc.uint8Array({ minLength: 1, maxLength: 300 }), fc.nat(20), async (garbage, cut) => {
+      fc.property(fc.uint8Array({ minLength: 1, maxLength: 300 }), fc.nat(20), async (garbage, cut) => {
         const [near, far] = MemoryStream.pair(() => cut + 1);
         serve().accept(far);
         let closed = false;

@@ -339,7 +339,7 @@ describe("a stream", () => {
       { maxLength: 5 },
     );
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.record({ pieces, window: fc.nat({ max: 60_000 }) }), { minLength: 1, maxLength: 12 }),
         fc.nat({ max: 40_000 }),
         async (steps, firstWindow) => {

@@ -8,8 +8,8 @@ import fc from "../support/fast-check.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 
 describe("grpc-message", () => {
-  it("round-trips any text, and is printable ASCII on the wire", () => {
-    fc.assert(
+  it("round-trips any text, and is printable ASCII on the wire", async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: "grapheme" }), (text) => {
         const encoded = encodeMessage(text);
         assert.match(encoded, /^[ -~]*$/);
@@ -24,8 +24,8 @@ describe("grpc-message", () => {
 });
 
 describe("grpc-timeout", () => {
-  it("is never shorter than asked for and at most 1 ms longer, or 1 s above a day", () => {
-    fc.assert(
+  it("is never shorter than asked for and at most 1 ms longer, or 1 s above a day", async () => {
+    await fc.assert(
       fc.property(fc.double({ min: 0, max: 1e11, noNaN: true }), (timeoutMs) => {
         const text = formatTimeout(timeoutMs);
         const parsed = parseTimeout(text) as number;
@@ -75,13 +75,13 @@ class Item extends Expiring {
 type Step = { readonly add: number } | { readonly remove: number } | { readonly advance: number };
 
 describe("the deadline wheel", () => {
-  it("fires what a sorted list would fire, never early and at most 10 ms late", () => {
+  it("fires what a sorted list would fire, never early and at most 10 ms late", async () => {
     const step: fc.Arbitrary<Step> = fc.oneof(
       fc.oneof(fc.integer({ min: 0, max: 300 }), fc.integer({ min: 0, max: 40_000 })).map((add) => ({ add })),
       fc.nat(50).map((remove) => ({ remove })),
       fc.oneof(fc.nat(100), fc.nat(30_000)).map((advance) => ({ advance })),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 80 }), (steps) => {
         const clock = new ManualClock();
         const wheel = new Deadlines(clock);

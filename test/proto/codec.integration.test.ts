@@ -27,9 +27,9 @@ test("every message type has a codec, and there are many", () => {
   assert.ok(everyMessage.length > 110, `${everyMessage.length} messages`);
 });
 
-test("every message type round-trips through protobufjs in both directions", () => {
+test("every message type round-trips through protobufjs in both directions", async () => {
   for (const { type, codec } of everyMessage) {
-    fc.assert(
+    await fc.assert(
       fc.property(arbitraryMessage(type), (message) => {
         const reference = type.fromObject(toReference(type, message));
         const bytes = codec.encode(message);
@@ -44,13 +44,13 @@ test("every message type round-trips through protobufjs in both directions", () 
   }
 });
 
-test("fields are encoded in ascending order and zero values are omitted", () => {
+test("fields are encoded in ascending order and zero values are omitted", async () => {
   for (const { type, codec } of everyMessage) {
     assert.equal(codec.encode(codec.create()).length, 0, `${type.fullName}: defaults take no byte`);
-    fc.assert(
+    await fc.assert(
       fc.property(arbitraryMessage(type), (message) => {
         const reader = protobuf.Reader.create(codec.encode(message));
-        for (let last = 0; reader.pos < reader.len; ) {
+        for (let last = 0; reader.pos < reader.len;) {
           const tag = reader.uint32();
           assert.ok(tag >>> 3 >= last, `${type.fullName}: field ${tag >>> 3} after ${last}`);
           last = tag >>> 3;
@@ -177,7 +177,7 @@ test("nesting stops at a limit instead of overflowing the stack", () => {
   assert.throws(() => TxnRequest.decode(groups), CodecError);
 });
 
-test("garbage never crashes or hangs: it decodes or is a CodecError", () => {
+test("garbage never crashes or hangs: it decodes or is a CodecError", async () => {
   const decodes = (decode: (bytes: Uint8Array) => unknown, bytes: Uint8Array): void => {
     try {
       decode(bytes);
@@ -186,12 +186,12 @@ test("garbage never crashes or hangs: it decodes or is a CodecError", () => {
     }
   };
   for (const { type, codec } of everyMessage) {
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => decodes(codec.decode, bytes)),
       RUNS,
     );
     const damaged = fc.tuple(arbitraryMessage(type), fc.nat(), fc.nat(255), fc.boolean());
-    fc.assert(
+    await fc.assert(
       fc.property(damaged, ([message, place, byte, cut]) => {
         const bytes = codec.encode(message);
         if (bytes.length === 0) return;
@@ -221,9 +221,9 @@ test("a message larger than the shared block is written whole, and results never
   assert.deepEqual(small, new Uint8Array([10, 1, 7]));
 });
 
-test("consecutive messages of any size do not corrupt each other", () => {
+test("consecutive messages of any size do not corrupt each other", async () => {
   const sizes = fc.array(fc.oneof(fc.nat(100), fc.nat(5000), fc.nat(60_000)), { minLength: 1, maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, (lengths) => {
       const values = lengths.map((length, i) => new Uint8Array(length).fill(i + 1));
       const written = values.map((value) => PutRequest.encode(PutRequest.create({ value })));
@@ -233,13 +233,13 @@ test("consecutive messages of any size do not corrupt each other", () => {
   );
 });
 
-test("signed and unsigned ids round-trip at every varint length, also from the bigint cache", () => {
+test("signed and unsigned ids round-trip at every varint length, also from the bigint cache", async () => {
   const writer = new Writer();
   const known = [0n, 1n, 2n ** 32n, 2n ** 63n, 2n ** 64n - 1n];
   const value = fc
     .tuple(fc.nat(64), fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }))
     .map(([shift, any]) => any >> BigInt(shift));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(value, fc.constantFrom(...known)), { minLength: 1, maxLength: 100 }), (values) => {
       for (const sent of [...values, ...values]) {
         writer.id(8, sent);

@@ -44,9 +44,9 @@ function weightOf(value: unknown): number {
   return Object.values(value).reduce((sum: number, each) => sum + weightOf(each), 1);
 }
 
-test("what decodes can be encoded and decodes to the same, in memory proportional to its input", () => {
+test("what decodes can be encoded and decodes to the same, in memory proportional to its input", async () => {
   let decoded = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(wire, (bytes) => {
       for (const codec of codecs) {
         let message: unknown;

@@ -10,7 +10,7 @@ import fc from "../support/fast-check.ts";
 
 const { RangeRequest, TxnRequest, TxnResponse, LeaseGrantRequest } = etcdserverpb;
 
-test("messages round-trip through JSON", () => {
+test("messages round-trip through JSON", async () => {
   const bytes = fc.uint8Array({ maxLength: 8 });
   const id = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
   const put = fc.record({ key: bytes, value: bytes, lease: id, prevKv: fc.boolean() });
@@ -24,7 +24,7 @@ test("messages round-trip through JSON", () => {
       fc.constant(null),
     ),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(put, { maxLength: 3 }), fc.array(compare, { maxLength: 3 }), (puts, compares) => {
       const message = TxnRequest.create({
         compare: compares.map((each) => etcdserverpb.Compare.create(each)),

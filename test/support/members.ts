@@ -121,7 +121,7 @@ export class MemberCluster {
 
   /** Runs queued tasks until none are left, without advancing the clock. */
   async settle(): Promise<void> {
-    for (let quiet = 0; quiet < 2; ) {
+    for (let quiet = 0; quiet < 2;) {
       const tasks = this.#soon;
       this.#soon = [];
       for (const task of tasks) task();

@@ -96,7 +96,7 @@ function start(seed: number): { link: Link; clock: ManualClock; source: FakeSock
   return { link, clock, source, destination };
 }
 
-test("under any sequence of toxic changes, every byte arrives once and in order, followed by EOF", () => {
+test("under any sequence of toxic changes, every byte arrives once and in order, followed by EOF", async () => {
   const property = fc.property(fc.array(step, { maxLength: 60 }), fc.boolean(), fc.nat(), (steps, endsEarly, seed) => {
     const { link, clock, source, destination } = start(seed);
     const toxics: Toxic[] = [];
@@ -136,7 +136,7 @@ test("under any sequence of toxic changes, every byte arrives once and in order,
     assert.equal(destination.ending, true);
     assert.equal(source.isPaused(), false);
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });
 
 test("a full latency queue pauses the source, and draining it resumes the source", () => {
@@ -221,7 +221,7 @@ test("a triggered reset_peer is not cancelled by an update or removal, and drops
   assert.equal(destination.written.length, 0);
 });
 
-test("a slicer's pieces cover the chunk, none above average plus variation, none empty", () => {
+test("a slicer's pieces cover the chunk, none above average plus variation, none empty", async () => {
   const size = fc.integer({ min: -100, max: 5000 });
   const property = fc.property(
     fc.integer({ min: 1, max: 40_000 }),
@@ -237,5 +237,5 @@ test("a slicer's pieces cover the chunk, none above average plus variation, none
       });
     },
   );
-  fc.assert(property, { numRuns: 200 });
+  await fc.assert(property, { numRuns: 200 });
 });

@@ -71,7 +71,7 @@ export class Claim {
   /** Resolves when the key is gone or has another owner. */
   async #monitor(since: Found["header"]): Promise<void> {
     const { queues, key } = this.#options;
-    for (let header = since; ; ) {
+    for (let header = since; ;) {
       let isLost = false;
       await follow(queues, [{ key }], header, this.#monitoring, (events) => {
         isLost = events.some(({ type, kv }) => type === EventType.DELETE || !this.#isOwn(kv));

@@ -48,7 +48,7 @@ async function readOnce<Item>(
   const { limit: wanted = Number.POSITIVE_INFINITY } = options;
   let { revision = 0, serializable = false } = options;
   const items: Item[] = [];
-  for (let pageKeys = FIRST_PAGE_KEYS; ; ) {
+  for (let pageKeys = FIRST_PAGE_KEYS; ;) {
     const limit = Math.min(pageKeys, wanted - items.length);
     const page = await kv.range({ key, rangeEnd, limit, revision, serializable }, options).catch((error) => {
       if (!serializable || items.length === 0 || !String(error?.message).endsWith("future revision")) throw error;

@@ -82,7 +82,7 @@ export class Replica {
   async #follow(): Promise<never> {
     for (;;) {
       await this.#watch();
-      for (let isListed = false; !isListed; ) {
+      for (let isListed = false; !isListed;) {
         // The jitter spreads the listings of many clients that one compaction has overtaken.
         await this.#cancellation.pause(RELIST_PAUSE_MS * this.#root.prng.float());
         try {

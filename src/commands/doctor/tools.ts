@@ -118,8 +118,7 @@ function programPath({ programs }: Tool, environment: NodeJS.ProcessEnv): string
 }
 
 type VersionResult =
-  | { readonly version: string; readonly problem: null }
-  | { readonly version: null; readonly problem: string };
+  { readonly version: string; readonly problem: null } | { readonly version: null; readonly problem: string };
 
 async function readVersion(tool: Tool, path: string, environment: NodeJS.ProcessEnv): Promise<VersionResult> {
   const options = { environment, signal: new AbortController().signal, timeoutMs: VERSION_TIMEOUT_MS };

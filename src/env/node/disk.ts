@@ -84,7 +84,7 @@ class NodeFile implements DiskFile {
 
   async read(offset: number, length: number): Promise<Uint8Array> {
     const bytes = new Uint8Array(length);
-    for (let at = 0; at < length; ) {
+    for (let at = 0; at < length;) {
       const { bytesRead } = await this.#handle.read(bytes, at, length - at, offset + at);
       if (bytesRead === 0) return bytes.subarray(0, at);
       at += bytesRead;

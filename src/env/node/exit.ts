@@ -79,7 +79,7 @@ function flushed(stream: NodeJS.WriteStream, stallTimeoutMs?: number): Promise<v
 /** Waits for room in a full pipe without running the event loop. */
 function writeErrorSync(text: string): void {
   let rest = Buffer.from(text);
-  for (let stalledMs = 0; rest.length > 0 && stalledMs < STDERR_STALL_TIMEOUT_MS; ) {
+  for (let stalledMs = 0; rest.length > 0 && stalledMs < STDERR_STALL_TIMEOUT_MS;) {
     try {
       rest = rest.subarray(fs.writeSync(process.stderr.fd, rest));
       stalledMs = 0;
@@ -104,7 +104,7 @@ function exitThroughLibc(code: number): void {
   const fcntl = symbols.func("int fcntl(int fd, int command, ...)");
   const resetTerminal = symbols.func("int uv_tty_reset_mode()");
   const exit = symbols.func("void _exit(int code)");
-  // Since Node 22, the teardown writes the cache that NODE_COMPILE_CACHE asks for.
+  // The teardown writes the cache that NODE_COMPILE_CACHE asks for.
   (modules as { flushCompileCache?(): void }).flushCompileCache?.();
   resetTerminal();
   // Node makes its pipes non-blocking. The next command on the same pipe shares that mode, and would fail with EAGAIN.

@@ -70,7 +70,7 @@ function raceFor(request: ClientRequest, { host, port }: ClientRequestArgs, done
 }
 
 /**
- * Prepares a connected socket for the TLS of a request, and returns it. Node 22 and later refuse a socket with unread
+ * Prepares a connected socket for the TLS of a request, and returns it. Node refuses a socket with unread
  * data, and a quick server responds to the handshake before the request has taken its socket. TLS waits for a socket
  * that is still connecting, so this one poses as such until then.
  */

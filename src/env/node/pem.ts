@@ -55,7 +55,7 @@ export function readTlsFile(path: string): Buffer {
   try {
     const chunks: Buffer[] = [];
     const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
-    for (let total = 0; total <= TLS_FILE_MAX_BYTES; ) {
+    for (let total = 0; total <= TLS_FILE_MAX_BYTES;) {
       const length = readSync(file, chunk);
       if (length === 0) return Buffer.concat(chunks);
       chunks.push(Buffer.from(chunk.subarray(0, length)));

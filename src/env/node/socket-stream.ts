@@ -57,7 +57,7 @@ export class SocketStream implements ByteStream {
       this.#awaitsFirstByte = this.#connectEvent === "secureConnect";
       handler.connected?.();
     });
-    socket.on("data", (bytes) => {
+    socket.on("data", (bytes: Buffer) => {
       this.#awaitsFirstByte = false;
       handler.data(bytes);
     });

@@ -130,7 +130,7 @@ class PieceReader {
     if (first.length === length) return first;
     const joined = Buffer.allocUnsafe(length);
     joined.set(first);
-    for (let filled = first.length; filled < length; ) {
+    for (let filled = first.length; filled < length;) {
       const part = this.#takeOfPiece(length - filled);
       joined.set(part, filled);
       filled += part.length;

@@ -136,7 +136,7 @@ function* sortedOrFiltered(
   yield* first.arrange();
   const { kvs, more } = applyLimit(request, { kvs: first.result(), count });
   const parts: Uint8Array[] = [];
-  for (let start = 0; start < kvs.length; ) {
+  for (let start = 0; start < kvs.length;) {
     if (meter.isFull) yield;
     const part = partOf(kvs, start, meter.left.keys);
     const encoded = RangeResponse.encode({ header: null, kvs: part, more: false, count: 0 });

@@ -42,7 +42,7 @@ export function* walkRange(walk: Walk, range: KeyRange, reader: StepReader | nul
   let count = 0;
   let wanted = reader?.limit ?? 0;
   const weight = reader?.decodes ? DECODED_WEIGHT : 1;
-  for (let from: string | null = range.from; from !== null && !budget?.isExceeded; ) {
+  for (let from: string | null = range.from; from !== null && !budget?.isExceeded;) {
     if (meter.isFull) yield;
     // Each window is counted before it is read. That also bounds the deleted keys that a read has to skip.
     const window = view.countSlice({ from, to: range.to }, at, meter.left.scannedKeys);

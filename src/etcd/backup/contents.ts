@@ -37,7 +37,7 @@ export function contentsOfStore(reader: BucketReader): Contents {
   return {
     buckets: async () => BUCKETS,
     async *rows(bucket) {
-      for (let from: Uint8Array = new Uint8Array(0); ; ) {
+      for (let from: Uint8Array = new Uint8Array(0); ;) {
         const rows = reader.range(bucket as Bucket, { from, ...READ_SLICE });
         const last = rows.at(-1);
         if (last === undefined) return;

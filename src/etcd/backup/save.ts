@@ -76,7 +76,7 @@ async function* slicesOf(
   sizesOnly: boolean,
   pause: Pause,
 ): AsyncGenerator<readonly BoltRow[]> {
-  for (let { from = NO_BYTES } = range; ; ) {
+  for (let { from = NO_BYTES } = range; ;) {
     const bounds = { ...range, from };
     const seen: BoltRow[] = [];
     if (sizesOnly) view.scan(bucket, bounds, (key, value) => seen.push({ key, value }));

@@ -69,7 +69,7 @@ export function describeState(revision: number, authRevision: number): string {
 function newestRevision(store: WriteBuffer): number {
   const compaction = store.get("meta", Buffer.from(SCHEDULED_COMPACTION));
   let newest = Math.max(1, compaction === null ? 1 : mainOf(compaction));
-  for (let beyond = Number.MAX_SAFE_INTEGER; beyond - newest > 1; ) {
+  for (let beyond = Number.MAX_SAFE_INTEGER; beyond - newest > 1;) {
     const middle = newest + Math.floor((beyond - newest) / 2);
     if (store.range("key", { from: revisionKey(middle, 0, false), limit: 1 }).length > 0) newest = middle;
     else beyond = middle;

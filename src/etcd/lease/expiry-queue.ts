@@ -66,7 +66,7 @@ export class ExpiryQueue<Id = bigint> {
   }
 
   #siftUp(start: number): void {
-    for (let position = start; position > 0; ) {
+    for (let position = start; position > 0;) {
       const parent = (position - 1) >> 1;
       if (!this.#isBefore(position, parent)) return;
       this.#swap(parent, position);
@@ -75,7 +75,7 @@ export class ExpiryQueue<Id = bigint> {
   }
 
   #siftDown(start: number): void {
-    for (let position = start; ; ) {
+    for (let position = start; ;) {
       let least = position;
       for (const child of [2 * position + 1, 2 * position + 2])
         if (child < this.#ids.length && this.#isBefore(child, least)) least = child;

@@ -93,7 +93,7 @@ export class Leases implements LeasesView {
     this.#records.clear();
     this.#leaseOf.clear();
     this.#staged.clear();
-    for (let from: Uint8Array | null = new Uint8Array(0); from !== null; ) {
+    for (let from: Uint8Array | null = new Uint8Array(0); from !== null;) {
       let last: Uint8Array | null = null;
       let read = 0;
       for (const { key, value } of storage.range(BUCKET, { from, limit: LOAD_BATCH })) {

@@ -35,7 +35,7 @@ export class UnappliedLeases {
 /** Other commands, which may be large, are not decoded. */
 function leaseOf(data: Uint8Array): bigint | null {
   try {
-    for (const reader = new Reader(data); reader.more(); ) {
+    for (const reader = new Reader(data); reader.more();) {
       const tag = reader.tag();
       if (LEASE_FIELDS.includes(tag >>> 3)) {
         const { leaseGrant, leaseRevoke } = InternalRaftRequest.decode(data);

@@ -45,7 +45,7 @@ function partition(slots: Int32Array, digits: Int32Array, group: Group, pivot: n
   const { start, end, depth } = group;
   let below = start;
   let above = end;
-  for (let at = start; at < above; ) {
+  for (let at = start; at < above;) {
     const digit = digits[at] as number;
     if (digit === pivot) {
       at++;

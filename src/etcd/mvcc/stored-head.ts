@@ -35,7 +35,7 @@ export function readHead(bytes: Uint8Array): StoredHead {
   let created = 0;
   let version = 0;
   let lease = 0n;
-  for (at = 0; at < bytes.length; ) {
+  for (at = 0; at < bytes.length;) {
     const tag = varint(bytes);
     const start = at;
     const number = varint(bytes);

@@ -101,7 +101,7 @@ export class SnapshotSender {
     const { header, bytes } = this.#source;
     await this.#sendPart({ kind: "start", value: { hello: makeHello(this.#options, peer), header, bytes } });
     let checksum = 0;
-    for (let at = 0; at < bytes; ) {
+    for (let at = 0; at < bytes;) {
       const chunk = await this.#source.read(
         at,
         Math.min((this.#options.knobs ?? KNOBS).snapshotChunkBytes, bytes - at),

@@ -125,7 +125,7 @@ async function discoverByEtcd(config: Config, discovery: Of<"etcd">, trace: Trac
     const size = Number(textOf(sizeRow?.value));
     if (!Number.isSafeInteger(size) || size < 1)
       throw new EnvironmentError(`discovery: ${prefix}/_config/size must be set to the initial cluster size`);
-    for (let isRegistered = false; ; ) {
+    for (let isRegistered = false; ;) {
       // "0" is the character after "/", so this range covers the prefix.
       const range = { key: bytesOf(`${prefix}/members/`), rangeEnd: bytesOf(`${prefix}/members0`) };
       const { kvs } = await retry(trace, () => client.kv.range(range));

@@ -72,7 +72,7 @@ export class V2Records {
   }
 
   async #each(prefix: Uint8Array, visit: (value: Uint8Array) => void, pause: () => Promise<void>): Promise<void> {
-    for (let from = prefix; ; ) {
+    for (let from = prefix; ;) {
       const rows = this.#storage.range("meta", { from, to: prefixEnd(prefix), ...this.#slice });
       const last = rows.at(-1);
       if (last === undefined) return;

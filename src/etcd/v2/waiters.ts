@@ -72,7 +72,7 @@ export class V2Waiters {
   notify(event: V2Event, removed: readonly V2Node[]): void {
     this.#seenIndex = event.node.modifiedIndex;
     if (this.#all.size === 0) return;
-    for (let key = event.node.key; key !== ROOT_KEY; ) {
+    for (let key = event.node.key; key !== ROOT_KEY;) {
       key = parentOf(key);
       this.#offerAt(key, event);
     }

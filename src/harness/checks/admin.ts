@@ -1,6 +1,5 @@
 /** Checks the responses to the fault `admin`. Requests that got none are the concern of liveness/admin.ts. */
 
-import { groupBy } from "../../base/group-by.ts";
 import { sum } from "../../base/sum.ts";
 import { ADMIN_RULES, type AdminRule, adminFailureText, RULE_METRICS } from "../model/admin.ts";
 import { plural } from "../model/format.ts";
@@ -29,7 +28,7 @@ export const ADMIN_RESPONSES: CheckKind = {
     const reported = (epoch.carried ?? 0) as number;
     epoch.carry(violations.length);
     const findings = new Findings(events);
-    for (const [request, own] of groupBy(violations.slice(reported), (violation) => violation.request)) {
+    for (const [request, own] of Map.groupBy(violations.slice(reported), (violation) => violation.request)) {
       const first = own[0] as (typeof violations)[number];
       const { rule, atNs } = first;
       const member = [...new Set(own.map((violation) => violation.member))].sort().join(", ");

@@ -1,5 +1,4 @@
 /** Finds out from a run's failed comparisons which members are the odd ones, and what had happened to them. */
-import { groupBy } from "../../base/group-by.ts";
 import type { Divergence, MemberEvent } from "../model/divergence.ts";
 import type { RunEvent } from "../model/events.ts";
 import { faultSpans } from "../model/fault-spans.ts";
@@ -73,7 +72,7 @@ function hashComparisons(findings: readonly Finding[], events: readonly RunEvent
     const finding = findings.find((one) => one.atNs === atNs);
     if (finding === undefined) return [];
     const all = Object.entries(members).flatMap(([member, hash]): Reading[] => (hash === null ? [] : [[member, hash]]));
-    const comparable = groupBy(all, ([, hash]) => compactionOf(hash));
+    const comparable = Map.groupBy(all, ([, hash]) => compactionOf(hash));
     return [...comparable.values()].map((readings) => ({ check, finding, atNs, readings }));
   });
 }
@@ -126,7 +125,7 @@ function mostTelling(all: readonly Comparison[]): (Comparison & { readonly odd: 
 /** What was acknowledged outranks a majority, since most members may have lost the same change. */
 function oddIn({ readings, expected = [] }: Comparison): readonly string[] {
   const right = readings.filter(([, state]) => expected.includes(state));
-  const groups = [...groupBy(readings, ([, state]) => state).values()];
+  const groups = [...Map.groupBy(readings, ([, state]) => state).values()];
   const norm = right.length > 0 && !differ(right) ? right : groups.find(({ length }) => 2 * length > readings.length);
   return norm === undefined ? [] : readings.filter((one) => !norm.includes(one)).map(([member]) => member);
 }

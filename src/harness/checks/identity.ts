@@ -1,6 +1,5 @@
 /** Checks the cluster id, member id and term in response headers. */
 
-import { groupBy } from "../../base/group-by.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
 import type { Doubt } from "../model/doubts.ts";
 import type { RunEvent } from "../model/events.ts";
@@ -43,7 +42,7 @@ export function identityAnomalies(records: readonly IdentityRecord[], events: re
     if (owner.member !== record.member && !/^0*$/.test(record.memberId))
       report("duplicate member id", "memberId", record, owner);
   }
-  for (const [member, own] of groupBy(sorted, (record) => record.member)) {
+  for (const [member, own] of Map.groupBy(sorted, (record) => record.member)) {
     const restarts = events.filter(
       (event) => (event.kind === "member-exited" || event.kind === "member-started") && event.member === member,
     );

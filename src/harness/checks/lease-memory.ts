@@ -2,7 +2,6 @@
  * What the lease check remembers between epochs. Its rules run again on the few old records of each lease that can
  * contradict a new one, so it also remembers what they have reported.
  */
-import { groupBy } from "../../base/group-by.ts";
 import type { LeaseRecord } from "../model/history.ts";
 import type { Epoch } from "./epochs/epoch.ts";
 import { type Lifetime, lifetimesOf } from "./lease-lifetimes.ts";
@@ -75,7 +74,7 @@ export class LeaseMemory {
     const isSettled = ({ endNs }: LeaseRecord): boolean => endNs < settledNs;
     const active: LeaseRecord[][] = [];
     const ended: LeaseRecord[][] = [];
-    for (const own of groupBy(this.records, ({ lease }) => lease).values()) {
+    for (const own of Map.groupBy(this.records, ({ lease }) => lease).values()) {
       const witnesses = new Set(lifetimesOf(own).flatMap(({ records }) => witnessesOf(records.filter(isSettled))));
       const kept = own.filter(
         (record) => !isSettled(record) || witnesses.has(record) || isGrant(record) || record.action === "revoke",

@@ -3,7 +3,6 @@
  * has a wrong TTL.
  */
 
-import { groupBy } from "../../base/group-by.ts";
 import { provesLeaseAbsent } from "../model/etcd-errors.ts";
 import type { RunEvent } from "../model/events.ts";
 import { formatCount, formatRoughDuration, formatTimestamp, plural } from "../model/format.ts";
@@ -205,7 +204,7 @@ export function earlyExpiries(
 }
 
 function allLifetimes(records: readonly LeaseRecord[], mayBeOlder = false): readonly Lifetime[] {
-  return [...groupBy(records, ({ lease }) => lease).values()].flatMap((own) => lifetimesOf(own, mayBeOlder));
+  return [...Map.groupBy(records, ({ lease }) => lease).values()].flatMap((own) => lifetimesOf(own, mayBeOlder));
 }
 
 /** Whether the response shows that the lease existed. */

@@ -1,6 +1,5 @@
 /** Checks mutual exclusion and order in etcd's Lock and Election services. A leader is the holder of an election. */
 
-import { groupBy } from "../../base/group-by.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
 import { classifyError, provesLeaseAbsent } from "../model/etcd-errors.ts";
 import type { RunEvent } from "../model/events.ts";
@@ -101,7 +100,7 @@ export function checkLocks(
   const all = [...earlier.records, ...records];
   const needed = new Set<LockRecord>();
   let { notExercised = [] } = earlier;
-  for (const queue of groupBy(all, ({ name }) => name).values()) {
+  for (const queue of Map.groupBy(all, ({ name }) => name).values()) {
     const attempts = attemptsOf(queue, aliveNs, isTruncated);
     for (const rule of [firstWaiter, oneHolder, holderStatus, proclaimedValues, succession])
       for (const finding of rule(attempts, queue)) if (isDue(finding)) findings.addFinding(finding);
@@ -193,7 +192,7 @@ function attemptsOf(
   isTruncated: boolean,
 ): Attempts {
   const attempts = new Map<string, Attempt>();
-  for (const [lease, own] of groupBy(queue, (record) => record.lease)) {
+  for (const [lease, own] of Map.groupBy(queue, (record) => record.lease)) {
     const release = own.find(({ action }) => action === "unlock" || action === "resign");
     // A release is recorded when it ends, so a truncated history may lack one that has already taken effect.
     // The hold is then certain only for the moment of its grant.
@@ -210,7 +209,7 @@ function attemptsOf(
  */
 function neededLater(attempts: Attempts, queue: readonly LockRecord[], settledNs: number): LockRecord[] {
   const isSettled = ({ endNs }: LockRecord): boolean => endNs < settledNs;
-  const byState = groupBy([...attempts.values()], ({ records, acquire, untilNs }) => {
+  const byState = Map.groupBy([...attempts.values()], ({ records, acquire, untilNs }) => {
     if (records[0]?.lease === "") return "observers";
     if (untilNs >= settledNs || !records.every(isSettled)) return "open";
     return isOk(acquire) ? "held" : "failed";

@@ -1,6 +1,5 @@
 /** The part of the check `converged` that evaluates the comparisons of the members' metadata. */
 
-import { groupBy } from "../../base/group-by.ts";
 import type { RunHistory } from "../history/run-history.ts";
 import {
   type ComparedSection,
@@ -61,7 +60,7 @@ export function checkMetadata(run: RunHistory, epoch: Epoch): MetadataResult {
     findings,
     compared: sections.filter((name) => !skipped.some(({ section }) => section === name)),
     doubt: missing === undefined ? null : `${missing.member} did not report its ${missing.section} (${missing.reason})`,
-    unchecked: [...groupBy(skipped, ({ reason }) => reason)].map(
+    unchecked: [...Map.groupBy(skipped, ({ reason }) => reason)].map(
       ([reason, own]) =>
         `The comparison of members skipped ${own.map(({ section }) => section).join(", ")}: ${reason}.`,
     ),

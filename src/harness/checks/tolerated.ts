@@ -1,6 +1,5 @@
 /** Counts the violations that one check tolerates because they are deviations of Go etcd. */
 
-import { groupBy } from "../../base/group-by.ts";
 import { plural } from "../model/format.ts";
 import type { Implementation } from "../model/store-traits.ts";
 import type { CheckResult, ToleratedDefect } from "../model/verdict.ts";
@@ -43,7 +42,7 @@ export class Tolerated {
 
 /** Adds up what several epochs tolerated, and keeps the first example of each deviation. */
 export function mergeTolerated(all: NonNullable<CheckResult["tolerated"]>): Pick<CheckResult, "tolerated"> {
-  const tolerated = [...groupBy(all, ({ deviation }) => deviation as EtcdDeviation)].map(([deviation, own]) =>
+  const tolerated = [...Map.groupBy(all, ({ deviation }) => deviation as EtcdDeviation)].map(([deviation, own]) =>
     own.reduce((earlier, later) => {
       const count = earlier.count + later.count;
       const { example, isStoreIdentified = false, summary } = earlier;

@@ -212,7 +212,7 @@ function namesOf(statuses: readonly Identity[], members: readonly Member[]): rea
 
 /** Deletes a range as kube-apiserver would, by a compare-and-swap for each key. Yields the number for each page. */
 async function* deleteOneByOne({ kv }: EtcdClient, from: Uint8Array, rangeEnd: Uint8Array): AsyncGenerator<number> {
-  for (let start = from; ; ) {
+  for (let start = from; ;) {
     const { kvs, more } = await kv.range({ key: start, rangeEnd, limit: REMOVE_PAGE_KEYS });
     const deletes = kvs.map(({ key, modRevision }) =>
       kv.txn({

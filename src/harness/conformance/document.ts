@@ -1,6 +1,5 @@
 /** The result of a conformance run, as a document. */
 
-import { groupBy } from "../../base/group-by.ts";
 import { clip } from "../model/format.ts";
 import { issueUrl } from "../model/known-bug.ts";
 import { type Html, html } from "../report/document/html.ts";
@@ -125,7 +124,7 @@ function tagOf(line: readonly (RowResult | undefined)[]): Html | null {
 }
 
 function matrix(targets: readonly TargetConformance[]): Html {
-  const rows = [...groupBy(linesOf(targets), ({ row }) => groupOf(row))].flatMap(([heading, lines]) => [
+  const rows = [...Map.groupBy(linesOf(targets), ({ row }) => groupOf(row))].flatMap(([heading, lines]) => [
     { heading },
     ...lines.map(({ row, results }) => [
       html`<code>${row.id}</code>${tagOf(results)}<br><span class="soft">${row.title}</span>`,

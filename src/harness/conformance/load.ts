@@ -2,7 +2,6 @@
  * The concurrent writes that guarantees are tested under. Each key has one writer and any error ends the row, so the
  * acknowledged writes are the complete history of the row's keys, and no search is needed to check it.
  */
-import { groupBy } from "../../base/group-by.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
 import { KV } from "../../proto/gen/rpc.ts";
 import { formatCount } from "../model/format.ts";
@@ -83,7 +82,7 @@ export class BackgroundLoad {
   async run(observers: readonly (() => Promise<unknown>)[] = [], writers: number = WRITERS): Promise<void> {
     await this.#probe.together([...tasks(writers, (writer) => this.#writer(writer)), ...observers]);
     this.#writes.sort((a, b) => a.revision - b.revision);
-    const byKey = groupBy(this.#writes, ({ key }) => key);
+    const byKey = Map.groupBy(this.#writes, ({ key }) => key);
     this.#byKey = [...byKey.keys()].sort().map((key) => byKey.get(key) ?? []);
     this.#probe.detail = `${formatCount(this.#writes.length)} writes`;
   }

@@ -1,6 +1,5 @@
 /** The table with a line for each row and a column for each target, which every output shares. */
 
-import { groupBy } from "../../base/group-by.ts";
 import { namesOfRows, rowsNamed } from "../model/api-rows.ts";
 import { formatCount, plural } from "../model/format.ts";
 import type { ResultSection, Text } from "../report/document/result.ts";
@@ -53,7 +52,7 @@ export function linesOf(targets: readonly TargetConformance[]): readonly Line[] 
 
 /** A line for each reason for which rows were left out. */
 export function inapplicableLines({ inapplicable = [] }: TargetConformance): readonly string[] {
-  return [...groupBy(inapplicable, ({ reason }) => reason)].map(([reason, rows]) => {
+  return [...Map.groupBy(inapplicable, ({ reason }) => reason)].map(([reason, rows]) => {
     const names = rows.every(isGatewayRow)
       ? [`${plural(rows.length, "row")} of gateway`]
       : namesOfRows(rowsNamed(rows.map(({ id }) => id)));

@@ -2,7 +2,6 @@
  * Runs the rows that need certificates or tokens. Each combination of features gets a cluster of its own, so a feature
  * that breaks the store, or a row that crashes it, affects no other row.
  */
-import { groupBy } from "../../base/group-by.ts";
 import type { BenchTarget } from "../bench/target.ts";
 import { isExternal, isFileTarget, type Plan } from "../model/plan.ts";
 import { FEATURE_NAMES, type SecurityFeature } from "../model/security.ts";
@@ -57,7 +56,7 @@ export async function runSecuredRows(rows: readonly Row[], setup: ClusterSetup):
   // The members of a built-in target are all alike, but a target file's store may need its size.
   const small = { ...target, plan: { ...plan, members: isFileTarget(plan.target) ? plan.members : 1 } };
   const observations = new Map<Row, RowObservation>();
-  for (const group of groupBy(rows, ({ security }) => security?.join()).values()) {
+  for (const group of Map.groupBy(rows, ({ security }) => security?.join()).values()) {
     const security = group[0]?.security ?? [];
     if (!context.interruption.signal.aborted)
       context.progress.log(`the next rows need a cluster with ${featuresText(security)}`);

@@ -1,5 +1,4 @@
 /** Traces the symptoms of one run to their causes. This is a pure function of the run's stored records. */
-import { groupBy } from "../../base/group-by.ts";
 import type { Divergence } from "../model/divergence.ts";
 import type { Failure } from "../model/failure.ts";
 import type { BugMatch } from "../model/known-bug.ts";
@@ -37,7 +36,7 @@ export function diagnose(
     // Of the shapes that fail together, any may be the one that shows the bug.
     if (alike !== undefined && isOfRequests(alike.root.symptom)) alike.match ??= match;
   }
-  return [...groupBy(chains, (chain) => nameOf(chain, facts))].map(([cause, same]) => {
+  return [...Map.groupBy(chains, (chain) => nameOf(chain, facts))].map(([cause, same]) => {
     const { root, match } = same[0] as Chain;
     const own = all.filter((onset) => same.some(({ onsets }) => onsets.includes(onset)));
     const { text, counterexample = null } = root;

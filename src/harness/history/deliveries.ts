@@ -9,7 +9,7 @@ const EVENTS_MAX = 512;
 /** The records of these rows, in their order. */
 export function packDeliveries(table: WatchEvents, rows: ArrayLike<number>): DeliveriesRecord[] {
   const records: DeliveriesRecord[] = [];
-  for (let first = 0; first < rows.length; ) {
+  for (let first = 0; first < rows.length;) {
     const record = packFrom(table, rows, first);
     records.push(record);
     first += record.event.length;

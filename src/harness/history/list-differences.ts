@@ -50,7 +50,7 @@ export class ListEncoder {
     const { from } = list.request;
     // A later page starts just after the last key of the previous one.
     const start = from.endsWith("\0") ? from.slice(0, -1) : "";
-    for (let offset = 0; offset < kvs.length; ) {
+    for (let offset = 0; offset < kvs.length;) {
       const after = kvs[offset - 1]?.key ?? start;
       const { items, end } = this.#encode(kvs, offset, after);
       this.keys += end - offset;

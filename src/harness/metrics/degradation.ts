@@ -1,5 +1,4 @@
 /** Compares the latency of the operation mix and of watch delivery after the last fault with that before the first. */
-import { groupBy } from "../../base/group-by.ts";
 import type { Recorder } from "../history/recorder.ts";
 import type { Slowdown } from "../model/account.ts";
 import type { RunEvent } from "../model/events.ts";
@@ -61,7 +60,7 @@ export function healthyPeriodOf(
     const latencies = latenciesOf(operations, rows, recordedDeliveries(watchEvents, timedWatchers(plan)), faultNs);
     const mediansNs = new Map<string, number>();
     const watchedMembers = new Map<string, string>();
-    for (const [subject, own] of groupBy(latencies, (latency) => latency.subject)) {
+    for (const [subject, own] of Map.groupBy(latencies, (latency) => latency.subject)) {
       if (own.length < SAMPLES_MIN) continue;
       mediansNs.set(subject, median(own.map(({ ns }) => ns)));
       if (own[0]?.isDelivery) watchedMembers.set(subject, own[0].member);
@@ -89,10 +88,10 @@ export function latencyChanges(
   const known = latencies.filter(({ subject }) => healthy.mediansNs.has(subject));
   const requests = known.filter(({ isDelivery }) => !isDelivery);
   const groups = [
-    ...groupBy(known, ({ subject }) => subject),
-    ...groupBy(requests, ({ member }) => member),
+    ...Map.groupBy(known, ({ subject }) => subject),
+    ...Map.groupBy(requests, ({ member }) => member),
     // A class that is slow on only some members may reach `SLOW_SHARE` neither in the class nor on any member.
-    ...groupBy(requests, ({ subject, member }) => pairName(subject, member)),
+    ...Map.groupBy(requests, ({ subject, member }) => pairName(subject, member)),
   ];
   return groups.flatMap(([subject, all]) => {
     // Of the requests after one that is in flight, only the fast ones have ended, which would lower the median.

@@ -1,6 +1,5 @@
 /** Finds the faults whose outage only the heal ended, although a majority was connected and could have taken over. */
 import { getOrAdd } from "../../base/get-or-add.ts";
-import { groupBy } from "../../base/group-by.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
 import { explainsNothing } from "../model/consequence.ts";
 import type { RunEvent } from "../model/events.ts";
@@ -69,7 +68,7 @@ export class FailedFailovers {
     const campaignNs = CAMPAIGN_ELECTIONS * electionTimeoutNs + LATENESS_NS;
     const loaded = this.#occurrences.filter(({ injectedNs }) => this.#services.has(injectedNs));
     const classes = new Set([...this.#services.values()].flatMap((ofClasses) => [...ofClasses.keys()]));
-    const entries = [...groupBy(loaded, ({ planned }) => planned).values()].flatMap((all) => {
+    const entries = [...Map.groupBy(loaded, ({ planned }) => planned).values()].flatMap((all) => {
       const subjects = [...classes, "requests" as const].filter((subject) => {
         const sent = all.filter((one) => this.#servicesIn(one, subject).length > 0);
         return sent.length > 0 && sent.every((one) => this.#hasFailed(one, subject, campaignNs));

@@ -1,7 +1,6 @@
 /** Lists the metrics that a plan's run can produce, so that thresholds are validated before it starts. */
 
 import { getOrAdd } from "../../base/get-or-add.ts";
-import { groupBy } from "../../base/group-by.ts";
 import { groupDurationMs, phaseGroups } from "../model/alternation.ts";
 import type { RunEvent } from "../model/events.ts";
 import {
@@ -58,7 +57,7 @@ export function intervalsByName(
   withPooled: boolean,
 ): ReadonlyMap<string, readonly Interval[]> {
   const intervals = plannedIntervals(plan);
-  const byName = new Map<string, readonly Interval[]>(groupBy(intervals, ({ name }) => name));
+  const byName = new Map<string, readonly Interval[]>(Map.groupBy(intervals, ({ name }) => name));
   const open = intervals.filter(({ phase }) => phase.loop.kind === "open");
   if (withPooled && hasHealthyInterval(plan)) byName.set(HEALTHY, open);
   if ((withPooled || open.length < intervals.length) && hasOpenLoopInterval(plan)) byName.set(OPEN_LOOP, open);

@@ -21,15 +21,7 @@ import { largest } from "./server.ts";
  * `watch` includes `watch-lag`.
  */
 export type MeasureSubject =
-  | "request"
-  | "class"
-  | "get-serializable"
-  | "watch"
-  | "workload"
-  | "member"
-  | "cluster"
-  | "application"
-  | "harness";
+  "request" | "class" | "get-serializable" | "watch" | "workload" | "member" | "cluster" | "application" | "harness";
 
 /** The part of a verdict that metrics are computed from. */
 export type Staleness = Pick<Verdict, "staleness" | "stretchStaleness" | "sideStaleness">;

@@ -1,6 +1,5 @@
 /** Turns a run's tallies into its `Samples`: a summary for each interval, window and phase, and for the whole run. */
 import { assert } from "../../base/assert.ts";
-import { groupBy } from "../../base/group-by.ts";
 import { sum } from "../../base/sum.ts";
 import type { Episodes } from "../model/episodes.ts";
 import type { RunEvent } from "../model/events.ts";
@@ -232,7 +231,7 @@ class Summarizer {
   /** One summary per interval name, in order of first occurrence. */
   #summaries(timeline: Timeline): readonly NamedIntervalSummary[] {
     const failoverNs = longestFailoverNs(this.#facts.electionTimeoutNs ?? 0);
-    return [...groupBy(this.#periods.intervals, ({ name }) => name)].map(([name, spans]) => {
+    return [...Map.groupBy(this.#periods.intervals, ({ name }) => name)].map(([name, spans]) => {
       const [{ phase, faults, isRelist, startNs }] = spans as [Interval];
       const disabled = this.#disabled.in(spans);
       return {

@@ -6,7 +6,6 @@
  * for the revisions that its next watch skips, as after a compaction, and for all that preceded a restore.
  */
 import { getOrAdd } from "../../base/get-or-add.ts";
-import { groupBy } from "../../base/group-by.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
 import type { Operations } from "../history/operations.ts";
 import type { WatchEvents } from "../history/watch-events.ts";
@@ -121,7 +120,7 @@ export class WatchLag {
   #fillBacklogs(untilNs: number): void {
     const due = this.#pending.filter(({ acknowledgedNs }) => acknowledgedNs <= untilNs);
     this.#pending = this.#pending.filter(({ acknowledgedNs }) => acknowledgedNs > untilNs);
-    const byKey = groupBy(due, ({ key }) => key);
+    const byKey = Map.groupBy(due, ({ key }) => key);
     const keys = [...byKey.keys()].sort();
     for (const { from, to, backlog } of this.#ranges.values()) {
       const first = partitionPoint(keys, (key) => key < from);

@@ -118,8 +118,7 @@ export interface UnexpectedField {
  * An operation that did not succeed. `failed` definitely had no effect; `unknown` may take effect at any later time.
  */
 type Unsuccessful =
-  | { readonly kind: "failed"; readonly reason: string }
-  | { readonly kind: "unknown"; readonly reason: string };
+  { readonly kind: "failed"; readonly reason: string } | { readonly kind: "unknown"; readonly reason: string };
 
 export type OperationOutcome = { readonly kind: "ok"; readonly response: OperationResponse } | Unsuccessful;
 

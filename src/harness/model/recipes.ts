@@ -69,13 +69,7 @@ export interface FinalEntry {
 }
 
 export type RecipeEntry =
-  | HoldEntry
-  | FencedWriteEntry
-  | IncrementEntry
-  | LeaderEntry
-  | RegistrationEntry
-  | RemovalEntry
-  | FinalEntry;
+  HoldEntry | FencedWriteEntry | IncrementEntry | LeaderEntry | RegistrationEntry | RemovalEntry | FinalEntry;
 
 /** Whether the client with this index knows all members. The others know one each. */
 export function canFailOver(client: number): boolean {

@@ -322,7 +322,7 @@ function triggerError(
     return `must be ${FAULT_TRIGGERS.map((trigger) => `\`${trigger}\``).join(", ")} or a fault's name (${names.join(", ")})${suggestion(after, [...FAULT_TRIGGERS, ...names])}`;
   if (earlier.phase !== phase) return `${after} belongs to another phase`;
   const waits = new Set([name]);
-  for (let next: PlannedFault | undefined = earlier; next !== undefined; ) {
+  for (let next: PlannedFault | undefined = earlier; next !== undefined;) {
     if (waits.has(next.name)) return `${next.name} would wait for itself`;
     waits.add(next.name);
     const { after: before }: PlannedFault = next;

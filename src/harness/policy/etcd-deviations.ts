@@ -1,11 +1,7 @@
 /** The defects that the checks count and tolerate in Go etcd, and in no other store. */
 
 export type EtcdDeviation =
-  | "stale-lease-view"
-  | "keepalive-after-end"
-  | "endless-ttl"
-  | "leader-without-lease"
-  | "prev-kv-after-cancel";
+  "stale-lease-view" | "keepalive-after-end" | "endless-ttl" | "leader-without-lease" | "prev-kv-after-cancel";
 
 interface DeviationEntry {
   /** What Go etcd does, as Markdown for the manual. */

@@ -3,7 +3,6 @@
  * leaves that phase no healthy time, so nothing shows what another fault changed, or that the cluster recovered.
  */
 import { stringify } from "yaml";
-import { groupBy } from "../../base/group-by.ts";
 import { sum } from "../../base/sum.ts";
 import { LATENCY, type Latency } from "../faults/kinds/latency.ts";
 import { isOneLink } from "../faults/network/selection.ts";
@@ -51,7 +50,7 @@ export function topologySuggestions(plan: Plan, registry: Registry): readonly st
     return text === null ? [] : [{ phase, delays, hasOtherFault, text }];
   });
   // The same delay in another phase, such as the warm-up, must go too, or it would be added to the topology's.
-  return [...groupBy(phases, ({ text }) => text)].flatMap(([text, same]) => {
+  return [...Map.groupBy(phases, ({ text }) => text)].flatMap(([text, same]) => {
     const phase = same.find(({ hasOtherFault }) => hasOtherFault)?.phase;
     const delays = same.flatMap((one) => one.delays);
     return phase === undefined ? [] : [suggestionText(plan, phase, delays, same.length, text)];
@@ -156,7 +155,7 @@ function addedRttMs(
 function placementFor(members: readonly string[], rttMs: RttMsBetween): Placement {
   const distances = (member: string): string =>
     [...members, CLIENTS].map((end) => (end === member ? 0 : rttMs(member, end))).join();
-  const groups = [...groupBy(members, distances).values()];
+  const groups = [...Map.groupBy(members, distances).values()];
   const sites = SITE_NAMES.slice(0, groups.length);
   const placed = groups.flatMap((group, i) => group.map((member) => [member, sites[i] as string] as const));
   return withClientSite({ sites, members: Object.fromEntries(placed) }, members, rttMs);
@@ -185,7 +184,7 @@ function withRoundTrips(placement: Placement, members: readonly string[], rttMs:
     const [one, other] = [endIn(a), endIn(b)];
     return one === undefined || other === undefined ? [] : [[`${a}/${b}`, rttMs(one, other)] as const];
   });
-  const [[usualMs] = [0]] = [...groupBy(links, ([, ms]) => ms)].sort(([, a], [, b]) => b.length - a.length);
+  const [[usualMs] = [0]] = [...Map.groupBy(links, ([, ms]) => ms)].sort(([, a], [, b]) => b.length - a.length);
   return { ...placement, rttMs: usualMs, links: Object.fromEntries(links.filter(([, ms]) => ms !== usualMs)) };
 }
 

@@ -115,7 +115,7 @@ async function* recordsOf(
   const isNeeded = (line: string): boolean => isWanted(line) || line.startsWith('{"type":"list-keys"');
   // The `finally` also closes the file when the consumer stops early.
   try {
-    for (let lines = first; ; ) {
+    for (let lines = first; ;) {
       for (const line of lines) {
         const record = !isBlank(line) && isNeeded(line) ? parseLine(name, number, line, read) : null;
         if (record?.type === "deliveries" && unpacks) for (const event of unpackDeliveries(record)) yield event;

@@ -3,7 +3,6 @@
  * targets, and an `Entry` is the record of one of those targets. kinds/ has what each kind does.
  */
 import { parseDurationMs } from "../../base/duration.ts";
-import { groupBy } from "../../base/group-by.ts";
 import type { PlanChange } from "../model/fit.ts";
 import type { Plan } from "../model/plan.ts";
 import type { PlanFingerprint } from "../model/suite-run.ts";
@@ -182,7 +181,7 @@ export type Entry<Spec extends EntrySpec = EntrySpec> = PortableEntry<Spec> & { 
 export type EntryGroup = readonly [Entry, ...Entry[]];
 
 export function entryGroups(entries: readonly Entry[]): readonly EntryGroup[] {
-  const groups = groupBy(entries, (entry) => (entry.isFitted ? entry : `${entry.kind} ${entry.name}`));
+  const groups = Map.groupBy(entries, (entry) => (entry.isFitted ? entry : `${entry.kind} ${entry.name}`));
   return [...groups.values()].flatMap(([first, ...others]) => (first === undefined ? [] : [[first, ...others]]));
 }
 

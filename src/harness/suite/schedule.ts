@@ -1,7 +1,6 @@
 /** Decides which run of a suite comes next, from the runs that have ended and the remaining budget. */
 
 import { assert } from "../../base/assert.ts";
-import { groupBy } from "../../base/group-by.ts";
 import { sum } from "../../base/sum.ts";
 import { EXIT } from "../model/exit.ts";
 import { statusOf } from "../model/outcome.ts";
@@ -73,7 +72,7 @@ export function nextRun(suite: Suite, attempts: readonly Attempt[], leftMs: numb
   const all = jobsOf(suite, attempts);
   const last = all.find((job) => job.part === "after" && needsRun(job));
   const lastMs = last === undefined ? 0 : expectedMs(last.entry, attempts);
-  const byStretch = groupBy(attempts, (attempt) => stretchMsOf(attempt, suite));
+  const byStretch = Map.groupBy(attempts, (attempt) => stretchMsOf(attempt, suite));
   const neededMs = ({ entry, ended }: Job): number => {
     // A run that was stretched for another target does not tell how long this one takes.
     const alike = byStretch.get(entry.stretchMs ?? 0) ?? [];

@@ -226,7 +226,7 @@ function nativeName(frame: string): string {
   let text = frame.replace(/ \(BuildId: \w+\)$/, "");
   const [module = "", program = "??"] = /\((?:\S*\/)?([^\s/()]+)\+0x[0-9a-f]+\)$/.exec(text) ?? [];
   text = text.slice(0, text.length - module.length);
-  for (let before = ""; before !== text; ) {
+  for (let before = ""; before !== text;) {
     before = text;
     text = text.replace(/\([^()]*\)|(?<=\w)<[^<>]*>/g, "");
   }

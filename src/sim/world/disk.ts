@@ -316,7 +316,7 @@ function crashed(directory: Directory, keeps: () => boolean): Directory {
 function piecesOf(whole: Change): readonly Change[] {
   if (whole.kind === "truncate") return [whole];
   const pieces: Change[] = [];
-  for (let at = 0; at < whole.bytes.length; ) {
+  for (let at = 0; at < whole.bytes.length;) {
     const offset = whole.offset + at;
     const size = Math.min(SECTOR_BYTES - (offset % SECTOR_BYTES), whole.bytes.length - at);
     pieces.push({ kind: "write", offset, bytes: whole.bytes.subarray(at, at + size) });

@@ -1,7 +1,6 @@
 /** Merges the logs of recorder.ts into the parts of each script that ran. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { groupBy } from "../../../src/base/group-by.ts";
 import type { Block, Sample } from "./recorder.ts";
 
 export type Span = readonly [start: number, end: number];
@@ -12,7 +11,7 @@ export function readCoverage(folder: string): Coverage {
   // What follows the last line break was cut short by a kill.
   const linesOf = (name: string): string[] => readFileSync(join(folder, name), "utf8").split("\n").slice(0, -1);
   const samples = [...new Set(readdirSync(folder).flatMap(linesOf))].map((line): Sample => JSON.parse(line));
-  const scripts = [...groupBy(samples, ([script]) => script)];
+  const scripts = [...Map.groupBy(samples, ([script]) => script)];
   return Object.fromEntries(scripts.map(([script, own]) => [script, spansRun(own.map(([, ...blocks]) => blocks))]));
 }
 
@@ -21,7 +20,7 @@ export function readCoverage(folder: string): Coverage {
  * the enclosing function counts the text of a closure as run even if nothing called it.
  */
 export function spansRun(samples: readonly (readonly Block[])[]): readonly Span[] {
-  const functions = [...groupBy(samples, ([whole]) => `${whole[0]} ${whole[1]}`).values()]
+  const functions = [...Map.groupBy(samples, ([whole]) => `${whole[0]} ${whole[1]}`).values()]
     .map((own) => ({ start: own[0][0][0], end: own[0][0][1], own }))
     .sort((a, b) => a.start - b.start || b.end - a.end);
   const merged = new Uint8Array(functions.reduce((length, { end }) => Math.max(length, end), 0));
@@ -38,7 +37,7 @@ export function spansRun(samples: readonly (readonly Block[])[]): readonly Span[
 
 function spansOf(flags: Uint8Array): readonly Span[] {
   const spans: Span[] = [];
-  for (let start = flags.indexOf(1); start !== -1; ) {
+  for (let start = flags.indexOf(1); start !== -1;) {
     const gap = flags.indexOf(0, start);
     const end = gap === -1 ? flags.length : gap;
     spans.push([start, end]);

@@ -2,7 +2,6 @@
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { transform } from "esbuild";
-import { groupBy } from "../../../src/base/group-by.ts";
 import { runCommand } from "../../../src/harness/host/exec.ts";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import { Cleanups } from "../../support/owner.ts";
@@ -21,11 +20,11 @@ export async function buildMutant(
 ): Promise<void> {
   for (const folder of [SERVER_FOLDER, join("dist", SERVER_FOLDER)])
     cpSync(join(work.plain, folder), join(work.mutant, folder), { recursive: true });
-  for (const [file, own] of groupBy(mutations, (mutation) => mutation.file)) {
+  for (const [file, own] of Map.groupBy(mutations, (mutation) => mutation.file)) {
     const text = mutated(readFileSync(join(work.plain, file), "utf8"), own);
     writeFileSync(join(work.mutant, file), text);
     // etcdctl-ts restores a backup with the modules outside the bundle.
-    const { code } = await transform(text, { loader: "ts", target: "node20.19" });
+    const { code } = await transform(text, { loader: "ts", target: "node26" });
     const compiled = code.replace(/((?:from |import\(?\s*)"\.[^"]*)\.ts"/g, '$1.js"');
     writeFileSync(join(work.mutant, "dist", file.replace(/\.ts$/, ".js")), compiled);
   }

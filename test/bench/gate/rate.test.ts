@@ -1,7 +1,6 @@
 /** Tests what a rate rests on besides the search: the draw, the labels, an entry's result and the interval. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { groupBy } from "../../../src/base/group-by.ts";
 import { drawFile, labelledMutations, shuffled } from "./draw.ts";
 import { resultOf } from "./entries.ts";
 import { mutated } from "./mutation.ts";
@@ -10,7 +9,7 @@ import { rateTables, wilsonInterval } from "./rate-report.ts";
 test("a seed decides the order, and all orders are equally likely", () => {
   assert.deepEqual(shuffled([..."abcdefgh"], 1), shuffled([..."abcdefgh"], 1));
   const orders = Array.from({ length: 12_000 }, (_, seed) => shuffled([..."abc"], seed).join(""));
-  for (const [order, { length }] of groupBy(orders, String)) assert.ok(Math.abs(length - 2000) < 150, order);
+  for (const [order, { length }] of Map.groupBy(orders, String)) assert.ok(Math.abs(length - 2000) < 150, order);
 });
 
 test("a mutation applies only to the line that was drawn", () => {

@@ -1,5 +1,4 @@
 /** Shows a suite's reach by folder and by entry, and lists what it does not reach. */
-import { groupBy } from "../../../src/base/group-by.ts";
 import { formatTable } from "../../../src/commands/shared/table.ts";
 import type { EntryResult } from "./entries.ts";
 import { placeOf } from "./mutation.ts";
@@ -14,7 +13,7 @@ export interface EntryReach {
 export function reachTables(all: readonly Region[], entries: readonly EntryReach[]): string {
   const times = (region: Region): number => entries.filter(({ regions }) => regions.has(region)).length;
   const folders = [
-    ...groupBy(all, ({ file }) => file.split("/").slice(0, -1).slice(0, 3).join("/")),
+    ...Map.groupBy(all, ({ file }) => file.split("/").slice(0, -1).slice(0, 3).join("/")),
     ["all", all] as const,
   ];
   const byFolder = folders.map(([folder, own]) => [folder, ...shares(own, (region) => times(region) > 0)]);
@@ -43,7 +42,7 @@ function shares(regions: readonly Region[], isReached: (region: Region) => boole
 export function unreachedList(all: readonly Region[], entries: readonly EntryReach[]): string {
   const unreached = all.filter((region) => !entries.some(({ regions }) => regions.has(region)));
   const lines: string[] = [];
-  for (const own of groupBy(unreached, ({ file }) => file).values()) {
+  for (const own of Map.groupBy(unreached, ({ file }) => file).values()) {
     let listedEnd = 0;
     for (const region of own.toSorted((a, b) => a.start - b.start || b.end - a.end)) {
       if (region.end <= listedEnd) continue;

@@ -1,8 +1,9 @@
 /** The source of a package's server, in a TypeScript compiler that stays running and so checks a mutation quickly. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { SourceFile } from "typescript/unstable/ast";
-import { API, type Program } from "typescript/unstable/sync";
+import type { SourceFile } from "typescript/ast";
+import { createFileSystemLayer, type RequestFileEntries } from "typescript/fs";
+import { API, type Program, type Snapshot } from "typescript/sync";
 import { filesUnder } from "../../../src/bundle/files.ts";
 import { type Mutation, mutated } from "./mutation.ts";
 
@@ -15,16 +16,18 @@ export class ServerSource {
   readonly #root: string;
   readonly #api: API;
   readonly #config: string;
-  /** The files that the compiler reads instead of those on disk. */
-  readonly #overlay = new Map<string, string>();
+  readonly #original: Snapshot;
 
   constructor(root: string) {
     this.#root = root;
     this.#config = join(root, "tsconfig.json");
     const config = JSON.parse(readFileSync(this.#config, "utf8"));
-    this.#overlay.set(this.#config, JSON.stringify({ ...config, include: [SERVER_FOLDER, "src/**/*.d.ts"] }));
-    this.#api = new API({ cwd: root, fs: { readFile: (path) => this.#overlay.get(path) } });
-    this.#api.updateSnapshot({ openProjects: [this.#config] });
+    const serverOnly = JSON.stringify({ ...config, include: [SERVER_FOLDER, "src/**/*.d.ts"] });
+    this.#api = new API({ cwd: root });
+    this.#original = this.#api.createSnapshot({
+      openProjects: [this.#config],
+      fileSystem: createFileSystemLayer([[this.#config, serverOnly]]),
+    });
   }
 
   /** What `find` finds in all files, in a fixed order. */
@@ -43,10 +46,11 @@ export class ServerSource {
     const scope = /^export const/.test(mutation.before) || text.includes("as const") ? undefined : path;
     const passes = (program: Program, file?: string): boolean =>
       program.getSyntacticDiagnostics(path).length === 0 && program.getSemanticDiagnostics(file).length === 0;
-    this.#overlay.set(path, mutated(text, [mutation]));
-    const compiles = this.#withProgram([path], (program) => passes(program, path) && passes(program, scope));
-    this.#overlay.delete(path);
-    if (!this.#withProgram([path], (program) => compiles || passes(program, scope)))
+    const compiles = this.#withProgram(
+      [[path, mutated(text, [mutation])]],
+      (program) => passes(program, path) && passes(program, scope),
+    );
+    if (!compiles && !this.#withProgram([], (program) => passes(program, scope)))
       throw new Error(`${mutation.file} does not compile without a mutation`);
     return compiles;
   }
@@ -55,10 +59,11 @@ export class ServerSource {
     this.#api.close();
   }
 
-  #withProgram<Result>(changed: string[], use: (program: Program) => Result): Result {
-    const snapshot = this.#api.updateSnapshot({ fileChanges: { changed } });
+  /** The compiler reads `texts` instead of the files on disk. */
+  #withProgram<Result>(texts: RequestFileEntries, use: (program: Program) => Result): Result {
+    const snapshot = this.#original.update({ fileSystem: createFileSystemLayer(texts), ensurePrograms: true });
     try {
-      return use(snapshot.getProject(this.#config)?.program as Program);
+      return use(snapshot.getConfiguredProject(this.#config)?.program as Program);
     } finally {
       snapshot.dispose();
     }

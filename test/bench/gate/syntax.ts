@@ -1,6 +1,6 @@
 /** Finds the functions, the branches and the possible one-line mutations in the syntax tree of a source file. */
-import { type Node, type SourceFile, SyntaxKind } from "typescript/unstable/ast";
-import * as is from "typescript/unstable/ast/is";
+import { type Node, type SourceFile, SyntaxKind } from "typescript/ast";
+import * as is from "typescript/ast/is";
 import type { Mutation } from "./mutation.ts";
 
 /** A function's body or a branch. Offsets count from 0, and lines from 1. */

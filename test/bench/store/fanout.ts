@@ -143,7 +143,7 @@ class Watchers {
   }
 
   #onMessage(bytes: Uint8Array): void {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const tag = bytes[at++] as number;
       if (tag === EVENTS_TAG) this.events++;
       else if (tag === CREATED_TAG) this.#created++;

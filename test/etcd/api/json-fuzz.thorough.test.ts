@@ -83,9 +83,9 @@ function attempt(codec: AnyCodec, text: string): unknown {
   }
 }
 
-test("a mutated request is refused, or is valid JSON whose message survives the wire", () => {
+test("a mutated request is refused, or is valid JSON whose message survives the wire", async () => {
   const requests = anyOf([...METHODS.map(({ request }) => request), ...Array(20).fill(KV.Txn.request)], [0, 1, 5]);
-  fc.assert(
+  await fc.assert(
     fc.property(requests, mutations, ([codec, original], changes) => {
       const json = toJson(codec, original);
       assert.deepEqual(
@@ -102,8 +102,8 @@ test("a mutated request is refused, or is valid JSON whose message survives the 
   );
 });
 
-test("an unknown field is skipped exactly if JSON.parse accepts it", () => {
-  fc.assert(
+test("an unknown field is skipped exactly if JSON.parse accepts it", async () => {
+  await fc.assert(
     fc.property(fc.json({ maxDepth: 3 }), mutations, (value, changes) => {
       const text = `{"unknown":${mutated(Buffer.from(value), changes)}}`;
       assert.equal(attempt(PutRequest as AnyCodec, text) !== null, isJson(text));
@@ -112,11 +112,11 @@ test("an unknown field is skipped exactly if JSON.parse accepts it", () => {
   );
 });
 
-test("a response in any pieces becomes the same JSON in bounded parts, and its pieces are released in order", () => {
+test("a response in any pieces becomes the same JSON in bounded parts, and its pieces are released in order", async () => {
   const likely = [KV.Txn, KV.Range, Watch.Watch, Cluster.MemberList].flatMap((method) => Array(10).fill(method));
   const codecs = [...METHODS, ...likely].map(({ response }) => response);
   const responses = anyOf(codecs, [0, 1, 2, 3, 20_000, SLICE_BYTES, SLICE_BYTES + 1]);
-  fc.assert(
+  await fc.assert(
     fc.property(responses, fc.array(fc.nat(), { maxLength: 20 }), ([codec, message], cuts) => {
       const bytes = Buffer.from(codec.encode(message));
       // With tiny slices, every kind of field takes the incremental path.

@@ -59,8 +59,8 @@ const command = fc.oneof(
   },
 );
 
-test("random commands produce the same responses, events and history as the reference model", () => {
-  fc.assert(
+test("random commands produce the same responses, events and history as the reference model", async () => {
+  await fc.assert(
     fc.property(fc.array(command, { maxLength: 30 }), fc.array(rangeRequest, { maxLength: 12 }), (commands, ranges) => {
       const { store, leases, applier } = makeApplier();
       const model = new ReferenceApi();
@@ -99,8 +99,8 @@ test("overwriting a request's buffer after apply does not change the stored valu
   assert.deepEqual([text(kv?.key ?? bytes("")), text(kv?.value ?? bytes(""))], ["key", "value"]);
 });
 
-test("response headers do not affect the resulting state", () => {
-  fc.assert(
+test("response headers do not affect the resulting state", async () => {
+  await fc.assert(
     fc.property(fc.array(command, { maxLength: 20 }), (commands) => {
       const one = makeApplier();
       const store = new MvccStore(new MemoryBuckets());

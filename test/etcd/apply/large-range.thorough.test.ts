@@ -68,7 +68,7 @@ const PLAIN = {
 
 test("a sliced range returns the state at its starting revision, despite concurrent writes and compactions", async () => {
   await fc.assert(
-    fc.asyncProperty(request, fc.integer({ min: 1, max: 1e6 }), fc.boolean(), async (fields, seed, isOld) => {
+    fc.property(request, fc.integer({ min: 1, max: 1e6 }), fc.boolean(), async (fields, seed, isOld) => {
       const prng = new Prng(seed);
       const store = filled(KEYS);
       disturb(store, prng, 20);

@@ -55,7 +55,7 @@ const serve = (store: MvccStore, txn: TxnRequest, maxBytes: number) =>
 const admitAtOnce = (store: MvccStore, txn: TxnRequest, maxBytes: number) =>
   runAtOnce(admit(store, txn, maxBytes, meter), meter);
 
-test("writes and errors are the same with any read budget (etcd bug 18667)", () => {
+test("writes and errors are the same with any read budget (etcd bug 18667)", async () => {
   const command = fc.oneof(
     putRequest.map((put) => ({ put })),
     deleteRequest.map((deleteRange) => ({ deleteRange })),
@@ -64,7 +64,7 @@ test("writes and errors are the same with any read budget (etcd bug 18667)", () 
   );
   const budget = fc.oneof(fc.constant(NO_READS), fc.nat(2000));
   const seen = new Set<string>();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(command, budget), { maxLength: 30 }), (steps) => {
       const [full, limited] = [stateWith(0), stateWith(0)];
       for (const [each, maxBytes] of steps) {

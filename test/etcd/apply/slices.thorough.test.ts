@@ -83,7 +83,7 @@ function received(outcome: Outcome): unknown {
   return codec.decode(Buffer.concat(pieces));
 }
 
-test("random commands give the same responses and records in slices of any size", () => {
+test("random commands give the same responses and records in slices of any size", async () => {
   const command: fc.Arbitrary<Command> = fc.oneof(
     { weight: 8, arbitrary: putRequest.map((put) => ({ put })) },
     { weight: 4, arbitrary: txnRequest.filter((txn) => validateTxn(txn) === null).map((txn) => ({ txn })) },
@@ -95,7 +95,7 @@ test("random commands give the same responses and records in slices of any size"
   const upTo = (max: number) => fc.integer({ min: 1, max });
   const limits = fc.record({ keys: upTo(2), bytes: upTo(40), scannedKeys: upTo(4) });
   const paused = new Set<string>();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(command, { minLength: 30, maxLength: 50 }), limits, (commands, tiny) => {
       const [whole, sliced, follower] = [new Machine(SLICE_LIMITS), new Machine(tiny), new Machine(tiny)];
       for (const each of commands) {

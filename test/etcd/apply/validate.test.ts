@@ -96,8 +96,8 @@ test("a key written twice on one path is rejected, but not on mutually exclusive
   for (const each of fine) assert.equal(validateTxn(each), null);
 });
 
-test("the duplicate key sweep matches a pairwise comparison of puts and deletions", () => {
-  fc.assert(
+test("the duplicate key sweep matches a pairwise comparison of puts and deletions", async () => {
+  await fc.assert(
     fc.property(txnRequest, (request) => {
       const isFine = writesOf(request.success) !== null && writesOf(request.failure) !== null;
       assert.equal(validateTxn(request), isFine ? null : ETCD_ERRORS.duplicateKey);

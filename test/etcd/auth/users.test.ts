@@ -162,8 +162,8 @@ const change = fc.oneof(
   ),
 );
 
-test("users, roles and the auth revision survive a restart", () => {
-  fc.assert(
+test("users, roles and the auth revision survive a restart", async () => {
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 60 }), (changes) => {
       const buckets = new MemoryBuckets();
       const users = new Users(buckets);
@@ -191,14 +191,14 @@ function contents(users: Users): unknown {
   };
 }
 
-test("KeyRanges covers a range exactly if it covers each of its keys", () => {
+test("KeyRanges covers a range exactly if it covers each of its keys", async () => {
   const edge = fc.integer({ min: 0, max: 8 });
   const range = fc.record({ from: edge, to: fc.option(edge) });
   const named = ({ from, to }: { from: number; to: number | null }): { from: string; to: string | null } => ({
     from: String(from),
     to: to === null ? null : String(to),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(range, { maxLength: 6 }), range, (ranges, query) => {
       fc.pre(query.to === null || query.from < query.to);
       // Key 9 is above all range ends, so it represents all higher keys.

@@ -107,7 +107,7 @@ const steps = fc.array(step, { minLength: 1, maxLength: 40 });
 for (const { name, runs, createLocation } of OPENERS) {
   test(`${name}: reads through the write buffer match the reference model across commits, restarts and copies`, async () => {
     await fc.assert(
-      fc.asyncProperty(steps, fc.integer({ min: 1, max: 12 }), async (all, maxOperations) => {
+      fc.property(steps, fc.integer({ min: 1, max: 12 }), async (all, maxOperations) => {
         const { open, copyName } = createLocation();
         const clock = new ManualClock();
         let buffer = bufferAbove(await open(false), clock, maxOperations);
@@ -202,48 +202,53 @@ test("memory: a power loss at any step leaves one whole commit, no older than th
   let replaced = 0;
   let torn = 0;
   await fc.assert(
-    fc.asyncProperty(writes, stops, fc.infiniteStream(fc.boolean()), async (all, { calls, stop }, keeps) => {
-      const disk = new MemoryDisk();
-      let left = stop;
-      let cut = (): void => {};
-      const isCut = new Promise<void>((resolve) => {
-        cut = resolve;
-      });
-      disk.before = (call) => {
-        if ((calls === "syncs" && call !== "sync") || left-- > 0) return;
-        cut();
-        return new Promise(() => {});
-      };
-      const states: Model[] = [[]];
-      let durable = 0;
-      const run = async (): Promise<void> => {
-        const backend = await openMemoryBackend(disk, "db");
-        for (const [number, changes] of all.entries()) {
-          states.push(changes.reduce(changed, states.at(-1) as Model));
-          const committed = backend.commit(changes, baseOf(number + 1));
-          void committed.durable.then(() => {
-            durable = number + 1;
-          });
-          if (number % 2 === 0) await committed.durable;
-        }
-        await backend.close();
-      };
-      await Promise.race([run(), isCut]);
-      if (disk.calls.filter((call) => call.startsWith("rename")).length > 1) replaced++;
-      const crashed = disk.crash(() => keeps.next().value);
-      if (crashed.names().includes("db") && decodeImage(crashed.contents("db"), "db").isTorn) torn++;
-      const found = await openMemoryBackend(crashed, "db");
-      const index = found.base?.index ?? 0;
-      assert.ok(index >= durable, `commit ${durable} was durable, found ${index}`);
-      assert.deepEqual(contents(found), sorted(states[index] as Model));
-      // A new commit must not be appended after a torn one, where it would be lost.
-      await found.commit([], baseOf(100)).durable;
-      const again = await openMemoryBackend(
-        crashed.crash(() => false),
-        "db",
-      );
-      assert.deepEqual([again.base, contents(again)], [baseOf(100), sorted(states[index] as Model)]);
-    }),
+    fc.property(
+      writes,
+      stops,
+      fc.iterator(fc.boolean(), { minLength: Infinity }),
+      async (all, { calls, stop }, keeps) => {
+        const disk = new MemoryDisk();
+        let left = stop;
+        let cut = (): void => {};
+        const isCut = new Promise<void>((resolve) => {
+          cut = resolve;
+        });
+        disk.before = (call) => {
+          if ((calls === "syncs" && call !== "sync") || left-- > 0) return;
+          cut();
+          return new Promise(() => {});
+        };
+        const states: Model[] = [[]];
+        let durable = 0;
+        const run = async (): Promise<void> => {
+          const backend = await openMemoryBackend(disk, "db");
+          for (const [number, changes] of all.entries()) {
+            states.push(changes.reduce(changed, states.at(-1) as Model));
+            const committed = backend.commit(changes, baseOf(number + 1));
+            void committed.durable.then(() => {
+              durable = number + 1;
+            });
+            if (number % 2 === 0) await committed.durable;
+          }
+          await backend.close();
+        };
+        await Promise.race([run(), isCut]);
+        if (disk.calls.filter((call) => call.startsWith("rename")).length > 1) replaced++;
+        const crashed = disk.crash(() => keeps.next().value);
+        if (crashed.names().includes("db") && decodeImage(crashed.contents("db"), "db").isTorn) torn++;
+        const found = await openMemoryBackend(crashed, "db");
+        const index = found.base?.index ?? 0;
+        assert.ok(index >= durable, `commit ${durable} was durable, found ${index}`);
+        assert.deepEqual(contents(found), sorted(states[index] as Model));
+        // A new commit must not be appended after a torn one, where it would be lost.
+        await found.commit([], baseOf(100)).durable;
+        const again = await openMemoryBackend(
+          crashed.crash(() => false),
+          "db",
+        );
+        assert.deepEqual([again.base, contents(again)], [baseOf(100), sorted(states[index] as Model)]);
+      },
+    ),
     { numRuns: 300 },
   );
   assert.ok(replaced > 10 && torn > 10, `replaced ${replaced} times, torn ${torn} times`);

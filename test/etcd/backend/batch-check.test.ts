@@ -10,8 +10,8 @@ const length = fc.oneof(fc.nat(40), fc.nat(2100), fc.constantFrom(2047, 2048));
 /** Values with the number of other bytes before each. */
 const layout = fc.array(fc.record({ gap: fc.oneof(fc.nat(3), fc.nat(100)), length }), { minLength: 1, maxLength: 12 });
 
-test("a flipped bit is detected in any value, and ignored between values", () => {
-  fc.assert(
+test("a flipped bit is detected in any value, and ignored between values", async () => {
+  await fc.assert(
     fc.property(layout, fc.nat(), (parts, seed) => {
       const prng = new Prng(seed);
       const bytes = Uint8Array.from({ length: parts.reduce((sum, { gap, length }) => sum + gap + length, 1) }, () =>

@@ -26,8 +26,8 @@ const run = fc.record({
   indent: fc.constantFrom(0, 6, 6, 9),
 });
 
-test("the table matches a Map in byte order, and changes to a fork do not affect the original", () => {
-  fc.assert(
+test("the table matches a Map in byte order, and changes to a fork do not affect the original", async () => {
+  await fc.assert(
     fc.property(fc.array(run, { maxLength: 25 }), fc.uint8Array({ maxLength: 3 }), (runs, from) => {
       let [table, model] = [new ChecksumTable(), new Map<string, number>()];
       const earlier: (readonly [ChecksumTable, Map<string, number>])[] = [];

@@ -52,7 +52,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 test("the store matches the reference model across commits, defragmentation, copies and reopening", async (context) => {
   const runner = new ScenarioRunner(context);
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 30 }), (scenario) => runner.run(scenario)),
+    fc.property(fc.array(step, { minLength: 1, maxLength: 30 }), (scenario) => runner.run(scenario)),
     { numRuns: 20 },
   );
 });

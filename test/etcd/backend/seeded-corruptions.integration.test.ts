@@ -39,7 +39,7 @@ test("a bit flip, zeroed page or truncation in the database, WAL or snapshot nev
   const counts = new Map<string, number>();
   const trial = join(folder, "trial");
   await fc.assert(
-    fc.asyncProperty(fc.noBias(fc.noShrink(fc.nat())), async (seed) => {
+    fc.property(fc.noBias(fc.noShrink(fc.nat())), async (seed) => {
       const prng = new Prng(seed);
       const [target, kind] = [pick(prng, [...TARGETS, "database" as const]), pick(prng, KINDS)];
       rmSync(trial, { recursive: true, force: true });

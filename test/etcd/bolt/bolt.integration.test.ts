@@ -27,7 +27,7 @@ test("rows of any size are read back as written", async () => {
     .map((rows) => rows.sort((a, b) => Buffer.compare(a.key, b.key)));
   const contents = fc.dictionary(fc.stringMatching(/^[a-z_]{1,12}$/), bucket, { maxKeys: 4, noNullPrototype: true });
   await fc.assert(
-    fc.asyncProperty(contents, fc.integer({ min: 1, max: 50 }), async (written, sliceRows) => {
+    fc.property(contents, fc.integer({ min: 1, max: 50 }), async (written, sliceRows) => {
       const read = await contentsOf(await fileOf(written, sliceRows));
       const expected = Object.entries(written).sort(([a], [b]) => (a < b ? -1 : 1));
       assert.deepEqual(read, Object.fromEntries(expected));

@@ -42,7 +42,7 @@ test("random corruption of page headers and elements causes only BoltError and b
   const word = fc.oneof(fc.nat(pages + 1), fc.nat(PAGE_BYTES), fc.constantFrom(0x7fff, 0xffff));
   const damage = fc.tuple(fc.nat(pages - 1), fc.nat(47), word);
   await fc.assert(
-    fc.asyncProperty(fc.array(damage, { minLength: 1, maxLength: 6 }), async (damages) => {
+    fc.property(fc.array(damage, { minLength: 1, maxLength: 6 }), async (damages) => {
       const file = Buffer.from(whole);
       for (const [page, wordIndex, value] of damages) file.writeUInt16LE(value, page * PAGE_BYTES + 2 * wordIndex);
       await readBounded(file);

@@ -76,7 +76,7 @@ slowTest("trees of revision keys (123 per branch) are valid around the splits of
   assert.deepEqual(heightsFor(122 * 123, 122 * 123 + 3, 17), [3, 4]);
 });
 
-test("trees are valid for any key length, including keys too long to share a page", () => {
+test("trees are valid for any key length, including keys too long to share a page", async () => {
   const length = fc.oneof(fc.integer({ min: 4, max: 1500 }), fc.constantFrom(2023, 2024, 2025, 4064, 4065, 9000));
-  fc.assert(fc.property(fc.array(length, { maxLength: 60 }), (lengths) => void checkedHeight(keysOf(lengths))));
+  await fc.assert(fc.property(fc.array(length, { maxLength: 60 }), (lengths) => void checkedHeight(keysOf(lengths))));
 });

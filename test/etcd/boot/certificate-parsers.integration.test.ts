@@ -94,7 +94,7 @@ function damaged(bytes: Uint8Array): fc.Arbitrary<Uint8Array> {
 const SERIALS = [Buffer.of(5), Buffer.of(0, 0x80), Buffer.of(1, 2, 3)].map((serial) => ({ serial }));
 const LIST = revocationList(ca, ...SERIALS);
 
-test("damaged certificates and CRLs are parsed or refused, and never crash a parser", () => {
+test("damaged certificates and CRLs are parsed or refused, and never crash a parser", async () => {
   const samples = [
     LIST,
     certificateFor("a.test", "::1"),
@@ -102,7 +102,7 @@ test("damaged certificates and CRLs are parsed or refused, and never crash a par
     Buffer.from(ca.cert),
   ];
   const parsers = [revokedSerials, altNamesOf, (bytes: Uint8Array) => trustOnly(Buffer.from(bytes).toString())];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 40 }), ...samples.map(damaged)), (bytes) => {
       for (const parse of parsers) {
         try {

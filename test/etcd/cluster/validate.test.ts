@@ -126,8 +126,8 @@ test("a member that has just reconnected does not count as healthy", () => {
   assert.equal(strictCheckAdd(clusterOf("vvv"), false, 105_000, recently), null);
 });
 
-test("a majority of voters is still up after any change that passes the strict check", () => {
-  fc.assert(
+test("a majority of voters is still up after any change that passes the strict check", async () => {
+  await fc.assert(
     fc.property(
       fc.stringMatching(/^[vu]{1,7}$/),
       fc.array(fc.integer({ min: 1, max: 7 }), { maxLength: 7 }),

@@ -23,7 +23,7 @@ function assertClear(result: ConfigResult): void {
   if (result.kind === "error") assert.match(result.message, /^[^\n\r]+$/);
 }
 
-test("any flags and environment", () => {
+test("any flags and environment", async () => {
   const settings = fc.array(fc.tuple(flag, text), { maxLength: 3 });
   const secure = [
     "--listen-peer-urls=https://127.0.0.1:1",
@@ -31,7 +31,7 @@ test("any flags and environment", () => {
     "--enable-log-rotation",
     "--log-outputs=f",
   ];
-  fc.assert(
+  await fc.assert(
     fc.property(settings, settings, fc.subarray(secure), (commandLine, inEnvironment, more) => {
       const environment = Object.fromEntries(inEnvironment.map(([name, value]) => [variableOf(name), value]));
       assertClear(parseConfig([...more, ...commandLine.map(([name, value]) => `--${name}=${value}`)], environment));
@@ -40,7 +40,7 @@ test("any flags and environment", () => {
   );
 });
 
-test("any configuration file", () => {
+test("any configuration file", async () => {
   const sectionKeys = [...SECTIONS].flatMap(([heading, keys]) => [heading, ...[...keys.keys()].join(".").split(".")]);
   const key = fc.oneof(
     flag,
@@ -61,7 +61,7 @@ test("any configuration file", () => {
     "\t",
   );
   const line = fc.tuple(fc.constantFrom("", "", "  "), key, fc.constant(": "), syntax, text);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(line, { maxLength: 4 }), (lines) => {
       assertClear(parseConfigFile(lines.map((parts) => parts.join("")).join("\n"), "f"));
     }),

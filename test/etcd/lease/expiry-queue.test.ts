@@ -23,8 +23,8 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   },
 );
 
-test("ids are returned when due, earliest first, however often their time was updated", () => {
-  fc.assert(
+test("ids are returned when due, earliest first, however often their time was updated", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const queue = new ExpiryQueue();
       const model = new Map<bigint, number>();

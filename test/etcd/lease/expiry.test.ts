@@ -63,8 +63,8 @@ class Model {
   }
 }
 
-test("leases are reported on expiry and every three seconds after, and checkpointed every five minutes", () => {
-  fc.assert(
+test("leases are reported on expiry and every three seconds after, and checkpointed every five minutes", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 80 }), (steps) => {
       const leases = new Leases(new MemoryBuckets());
       const expiry = new LeaseExpiry(5 as Term, leases, ELECTION_MS);

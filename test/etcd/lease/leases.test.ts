@@ -30,7 +30,7 @@ const contents = (leases: Leases): unknown =>
 
 test("a restart restores the leases, and replaying the keys' versions restores the attachments", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 60 }), async (steps) => {
       const buckets = new MemoryBuckets();
       const leases = new Leases(buckets);
       /** Every version of every key, including those whose lease was later revoked. */

@@ -354,7 +354,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 test("under any pauses and elections, a lease lives at least as long as was acknowledged", async () => {
   const seen = { revoked: 0, acknowledged: 0 };
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 20, maxLength: 120 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 20, maxLength: 120 }), async (steps) => {
       const world = new World(3);
       const ttls = [2, 4];
       for (const [i, ttl] of ttls.entries()) world.grant(BigInt(i + 1), ttl);

@@ -118,7 +118,7 @@ test("accepted requests apply on every member and on replay", async () => {
   );
   const seen = new Set<string>();
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.tuple(request, fc.nat(2)), { minLength: 10, maxLength: 40 }), async (steps) => {
+    fc.property(fc.array(fc.tuple(request, fc.nat(2)), { minLength: 10, maxLength: 40 }), async (steps) => {
       const { cluster, checkReplay } = await start({ requestMaxBytes: REQUEST_BYTES, readMaxBytes: 20_000 });
       for (const [command, at] of steps) {
         const { member, requests } = cluster.node(at);

@@ -227,7 +227,7 @@ test("a streamed range with a custom sort order equals the plain range, includin
       const stream = await cluster.responseTo(leader.requests.rangeStream(request));
       assert.ok("kvs" in whole && "next" in stream);
       const chunks: RangeResponse[] = [];
-      for (let isLast = false; !isLast; ) {
+      for (let isLast = false; !isLast;) {
         const chunk = stream.next();
         assert.ok(chunk !== null && "response" in chunk);
         isLast = chunk.isLast;

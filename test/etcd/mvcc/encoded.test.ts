@@ -23,8 +23,8 @@ const keyValue = fc.record({
   version: number,
 });
 
-test("stored and keys-only key-values encode as the kvs field of a RangeResponse", () => {
-  fc.assert(
+test("stored and keys-only key-values encode as the kvs field of a RangeResponse", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(keyValue, fc.boolean())), (all) => {
       const table = new KeyTable();
       const gathered = new EncodedKeyValues();

@@ -92,7 +92,7 @@ for (const { name, runs, make } of BACKENDS) {
   test(`${name}: the store matches the reference model across writes, compactions, restarts and crashes`, async () => {
     const steps = fc.array(step, { minLength: 1, maxLength: 60 });
     await fc.assert(
-      fc.asyncProperty(steps, async (all) => {
+      fc.property(steps, async (all) => {
         const driver = await StoreDriver.begin(make());
         for (const each of all) {
           await driver.take(each);

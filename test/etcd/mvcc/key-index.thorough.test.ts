@@ -9,9 +9,9 @@ import fc from "../../support/fast-check.ts";
 const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, "latin1"));
 const FIRST: KeyVersion = { main: 1, sub: 0, created: 1, version: 1 };
 
-test("the hash index matches a Map under adds and removes, also for keys with a common suffix", () => {
+test("the hash index matches a Map under adds and removes, also for keys with a common suffix", async () => {
   const names = fc.integer({ min: 0, max: 1500 }).map((n) => `${n}/same ending`);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(names, fc.integer({ min: 0, max: 3 })), { maxLength: 3000 }), (changes) => {
       const keys: string[] = [];
       const index = new HashIndex((slot, key) => keys[slot] === Buffer.from(key).toString("latin1"));
@@ -36,10 +36,10 @@ test("the hash index matches a Map under adds and removes, also for keys with a 
   );
 });
 
-test("the key index supports lookup and ordered iteration under adds and removes, and reuses slots", () => {
+test("the key index supports lookup and ordered iteration under adds and removes, and reuses slots", async () => {
   // Keys of varying length make the chunk's key arena reallocate.
   const name = fc.tuple(fc.integer({ min: 0, max: 400 }), fc.integer({ min: 0, max: 6 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(name, fc.boolean()), { maxLength: 2500 }), (changes) => {
       const names = new KeyIndex();
       const model = new Map<string, Slot>();
@@ -90,11 +90,11 @@ function nextIn(changes: readonly KeyVersion[], main: number, wants: "put" | "de
   return { main, sub: 0, created: version > 0 ? created : main, version: version + 1 };
 }
 
-test("the key table matches the reference model at every revision, before and after compaction, across chunks", () => {
+test("the key table matches the reference model at every revision, before and after compaction, across chunks", async () => {
   const change = fc.tuple(fc.integer({ min: 0, max: 2200 }), fc.constantFrom("put", "put", "delete"));
   // A few hot keys, so that some keys have many changes.
   const few = fc.tuple(fc.constantFrom(0, 1, 1023, 1024, 2200), fc.constantFrom("put", "put", "delete"));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(change, few, few), { maxLength: 300 }), fc.nat(300), (changes, compacted) => {
       const table = new KeyTable();
       const histories: KeyHistory[] = Array.from({ length: 2201 }, (_, n) => ({

@@ -17,7 +17,7 @@ const pause = async (): Promise<void> => {};
 test("keys are ordered by their bytes, including prefixes and trailing zeros", async () => {
   const key = fc.string({ unit: fc.constantFrom("\0", "a", "\xff"), minLength: 1, maxLength: 8 });
   await fc.assert(
-    fc.asyncProperty(fc.uniqueArray(key, { minLength: 1, maxLength: 200 }), fc.boolean(), async (keys, isSorted) => {
+    fc.property(fc.uniqueArray(key, { minLength: 1, maxLength: 200 }), fc.boolean(), async (keys, isSorted) => {
       const { index } = await loaderOf(isSorted ? keys.toSorted() : keys).finish(NOT_SCANNED, { pause });
       assert.deepEqual(namesIn(index), keys.toSorted());
     }),
@@ -86,11 +86,11 @@ function bytesOf(key: string): Uint8Array {
   return Buffer.from(key, "latin1");
 }
 
-test("the head of a stored key-value reads as the protobuf codec wrote it", () => {
+test("the head of a stored key-value reads as the protobuf codec wrote it", async () => {
   const number = fc.oneof(fc.nat(300), fc.maxSafeNat());
   const [bytes, lease] = [fc.uint8Array({ maxLength: 200 }), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n })];
   const fields = { key: bytes, value: bytes, createRevision: number, modRevision: number, version: number, lease };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.record(fields), (kv) => {
       const { key, ...numbers } = readHead(KeyValue.encode(kv));
       assert.equal(Buffer.compare(key, kv.key), 0);

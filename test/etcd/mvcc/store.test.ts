@@ -27,9 +27,9 @@ function storeOf(...keys: readonly string[]): MvccStore {
   return store;
 }
 
-test("key strings sort like their bytes, and a key range selects what its request does", () => {
+test("key strings sort like their bytes, and a key range selects what its request does", async () => {
   const key = fc.uint8Array({ minLength: 1, maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(key, key, fc.oneof(fc.uint8Array({ maxLength: 3 }), fc.constant(new Uint8Array(1))), (a, b, end) => {
       const order = Buffer.compare(a, b);
       assert.equal(order < 0, keyName(a) < keyName(b));

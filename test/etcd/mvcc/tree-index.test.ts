@@ -58,8 +58,8 @@ function bytes(name: string): Uint8Array {
 
 const key = fc.string({ unit: fc.constantFrom("a", "b", "\0", "\xff"), minLength: 1, maxLength: 5 });
 
-test("range iteration matches a sorted array for any insertion order", () => {
-  fc.assert(
+test("range iteration matches a sorted array for any insertion order", async () => {
+  await fc.assert(
     fc.property(
       fc.uniqueArray(key, { maxLength: 600 }),
       fc.array(fc.tuple(key, fc.option(key)), { maxLength: 20 }),
@@ -81,9 +81,9 @@ test("range iteration matches a sorted array for any insertion order", () => {
   );
 });
 
-test("the tree matches a sorted set under adds and removes", () => {
+test("the tree matches a sorted set under adds and removes", async () => {
   const change = fc.record({ name: key, add: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 1500 }), fc.tuple(key, fc.option(key)), (changes, range) => {
       const tree = new NamedTree();
       const set = new Set<string>();

@@ -107,7 +107,7 @@ test("a frame with more than two million fields is rejected while it is decoded"
   assert.match((await open(frameOf(2_000_001)))?.message ?? "", /too many fields/);
 });
 
-test("a damaged frame is a CodecError, or its entries can be appended to a log", () => {
+test("a damaged frame is a CodecError, or its entries can be appended to a log", async () => {
   const added = 3n as MemberId;
   const context = encodeMember(initialMember(added, ["http://n3:2380"]));
   const config = encodeConfigData({ voters: [A, B], learners: [added] }, context);
@@ -140,7 +140,7 @@ test("a damaged frame is a CodecError, or its entries can be appended to a log",
       seen.add("appended");
     }
   };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...frames), fc.array(damage, { minLength: 1, maxLength: 3 }), (frame, damages) => {
       const bytes = frame.slice();
       for (const [place, byte] of damages) bytes[place % bytes.length] = byte;

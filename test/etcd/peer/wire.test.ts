@@ -75,8 +75,8 @@ const message: fc.Arbitrary<Message> = fc.oneof(
   record({ ...address, kind: fc.constant("read-index-response" as const), id: ordinal, index: fc.option(index) }),
 );
 
-test("every message survives an encoding round trip", () => {
-  fc.assert(
+test("every message survives an encoding round trip", async () => {
+  await fc.assert(
     fc.property(message, (sent) => {
       const decoded = WireMessage.decode(WireMessage.encode(toWire(sent)));
       assert.deepEqual(fromWire(decoded, FROM, TO), sent);

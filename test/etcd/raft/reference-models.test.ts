@@ -27,8 +27,8 @@ function newLog(entries: readonly Entry[]): RaftLog {
   return new RaftLog({ base, entries, committed: 0 as LogIndex, applied: 0 as LogIndex }, CORRECT_RAFT);
 }
 
-test("a majority index is the largest index that more than half have reached", () => {
-  fc.assert(
+test("a majority index is the largest index that more than half have reached", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(12), { minLength: 1, maxLength: 9 }), (reached) => {
       let expected = 0;
       for (let index = 0; index <= 12; index++) {
@@ -39,8 +39,8 @@ test("a majority index is the largest index that more than half have reached", (
   );
 });
 
-test("an election is won when more than half grant, and lost when no outcome of the rest could win it", () => {
-  fc.assert(
+test("an election is won when more than half grant, and lost when no outcome of the rest could win it", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom(true, false, null), { minLength: 1, maxLength: 7 }), (answers) => {
       const voters = ids(answers.length);
       const votes = new Map<MemberId, boolean>();
@@ -102,8 +102,8 @@ const logStep: fc.Arbitrary<LogStep> = fc.oneof(
   fc.record({ kind: fc.constant("snapshot" as const), ahead: fc.integer({ min: 1, max: 3 }) }),
 );
 
-test("a log's indexes stay correct through appends, truncations, snapshots and late syncs", () => {
-  fc.assert(
+test("a log's indexes stay correct through appends, truncations, snapshots and late syncs", async () => {
+  await fc.assert(
     fc.property(fc.array(logStep, { maxLength: 40 }), (steps) => {
       const log = newLog([]);
       const unsynced = new UnsyncedBatches();
@@ -204,8 +204,8 @@ function compare(log: RaftLog, model: LogModel): void {
   }
 }
 
-test("a slice holds at least one entry and no more data than its limit", () => {
-  fc.assert(
+test("a slice holds at least one entry and no more data than its limit", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(9), { minLength: 1, maxLength: 12 }), fc.nat(30), fc.nat(11), (sizes, limit, start) => {
       const entries = sizes.map((size, i): Entry => {
         return { index: (i + 1) as LogIndex, term: 1 as Term, kind: "normal", data: new Uint8Array(size) };
@@ -241,12 +241,12 @@ function subsets(members: readonly MemberId[]): readonly (readonly MemberId[])[]
   return Array.from({ length: 2 ** members.length }, (_, bits) => members.filter((_id, i) => (bits >> i) % 2 === 1));
 }
 
-test("majorities before and after a single change always overlap, so no joint consensus is needed", () => {
+test("majorities before and after a single change always overlap, so no joint consensus is needed", async () => {
   const majorities = (voters: readonly MemberId[]): readonly (readonly MemberId[])[] =>
     subsets(voters).filter((set) => set.length * 2 > voters.length);
   const overlap = (one: Configuration, other: Configuration): boolean =>
     majorities(one.voters).every((a) => majorities(other.voters).every((b) => a.some((id) => b.includes(id))));
-  fc.assert(
+  await fc.assert(
     fc.property(someMembers, someChange, someMembers, (before, change, any) => {
       const after = applyChange(before, change);
       if (typeof after !== "string") assert.ok(isSingleStep(before, after) && overlap(before, after));
@@ -256,8 +256,8 @@ test("majorities before and after a single change always overlap, so no joint co
   );
 });
 
-test("a change updates the voter and learner sets as specified, or is rejected", () => {
-  fc.assert(
+test("a change updates the voter and learner sets as specified, or is rejected", async () => {
+  await fc.assert(
     fc.property(someMembers, someChange, (before, { kind, member }) => {
       const after = applyChange(before, { kind, member });
       const voters = new Set(before.voters);
@@ -280,7 +280,7 @@ test("a change updates the voter and learner sets as specified, or is rejected",
   );
 });
 
-test("the configuration at each index is that of the last config entry, through truncation and compaction", () => {
+test("the configuration at each index is that of the last config entry, through truncation and compaction", async () => {
   const step = fc.oneof(
     { weight: 3, arbitrary: fc.record({ kind: fc.constant("change" as const), change: someChange }) },
     { weight: 2, arbitrary: fc.record({ kind: fc.constant("append" as const) }) },
@@ -290,7 +290,7 @@ test("the configuration at each index is that of the last config entry, through 
     },
     { weight: 1, arbitrary: fc.record({ kind: fc.constant("compact" as const), index: fc.nat(20) }) },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(someMembers, fc.array(step, { maxLength: 30 }), (initial, steps) => {
       const history = new ConfigurationHistory(0 as LogIndex, initial);
       // The reference model: the configuration in effect at each index.
@@ -322,7 +322,7 @@ test("the configuration at each index is that of the last config entry, through 
   );
 });
 
-test("progress: match is the highest acknowledgement, the window holds, and a live peer catches up despite loss", () => {
+test("progress: match is the highest acknowledgement, the window holds, and a live peer catches up despite loss", async () => {
   const event = fc.oneof(
     { weight: 4, arbitrary: fc.constant("send" as const) },
     { weight: 4, arbitrary: fc.constant("arrive" as const) },
@@ -335,7 +335,7 @@ test("progress: match is the highest acknowledgement, the window holds, and a li
     { weight: 1, arbitrary: fc.constant("snapshot arrives" as const) },
     { weight: 1, arbitrary: fc.constant("snapshot breaks" as const) },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(event, { maxLength: 60 }),
       fc.integer({ min: 1, max: 3 }),

@@ -45,11 +45,11 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 );
 const steps = fc.array(step, { minLength: 1, maxLength: 30 });
 const sizes = fc.record({ segmentMaxBytes: fc.nat(500), preallocateBytes: fc.constantFrom(0, 100, 1500) });
-const keeping = fc.infiniteStream(fc.boolean());
+const keeping = fc.iterator(fc.boolean(), { minLength: Infinity });
 
 test("the log is replayed from its newest snapshot, and segments that it covers are removed", async () => {
   await fc.assert(
-    fc.asyncProperty(steps, sizes, async (all, options) => {
+    fc.property(steps, sizes, async (all, options) => {
       const disk = new MemoryDisk();
       let opened = await openWal({ disk, identity: IDENTITY, ...options });
       let log = EMPTY;
@@ -75,7 +75,7 @@ test("the log is replayed from its newest snapshot, and segments that it covers 
 
 test("a power loss at any step keeps all acknowledged entries and snapshots", async () => {
   await fc.assert(
-    fc.asyncProperty(steps, sizes, fc.nat(150), keeping, async (all, options, stop, keeps) => {
+    fc.property(steps, sizes, fc.nat(150), keeping, async (all, options, stop, keeps) => {
       const disk = new MemoryDisk();
       let { wal } = await openWal({ disk, identity: IDENTITY, ...options });
       let log = EMPTY;

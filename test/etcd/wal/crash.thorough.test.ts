@@ -72,9 +72,9 @@ test("losing any subset of unsynced writes, with a second crash during restart, 
   const whole = new MemoryDisk();
   await new Workload(whole).run();
   const steps = whole.calls.length;
-  const kept = fc.infiniteStream(fc.boolean());
+  const kept = fc.iterator(fc.boolean(), { minLength: Infinity });
   await fc.assert(
-    fc.asyncProperty(fc.nat(steps), fc.nat(25), kept, async (stop, secondStop, keeps) => {
+    fc.property(fc.nat(steps), fc.nat(25), kept, async (stop, secondStop, keeps) => {
       const disk = new MemoryDisk();
       const workload = new Workload(disk);
       await until(disk, stop, () => workload.run());

@@ -48,23 +48,18 @@ const edits = fc.array(fc.tuple(fc.noBias(fc.nat(9999)), fc.constantFrom(0, 1, 2
 test("a log with arbitrary records, edited before or after checksumming, is replayed or cleanly rejected", async () => {
   const outcomes = new Set<string>();
   await fc.assert(
-    fc.asyncProperty(
-      fc.array(fc.tuple(batch, edits), { maxLength: 3 }),
-      edits,
-      fc.nat(600),
-      async (batches, late, cut) => {
-        const whole = segmentOf(batches);
-        for (const [at, byte] of late) if (at % 2 === 0) whole[(at / 2) % whole.length] = byte;
-        const opened = await open(cut % 3 === 0 ? whole.subarray(0, cut) : whole).catch((error: unknown) => {
-          if (!(error instanceof WalError)) throw error;
-        });
-        outcomes.add(opened === undefined ? "rejected" : opened.repaired === null ? "whole" : "repaired");
-        if (opened === undefined) return;
-        const begins = opened.snapshot?.base.index ?? 0;
-        assert.ok(opened.entries.every((entry, at) => entry.index === begins + 1 + at));
-        assert.ok(opened.hardState.commit <= begins + opened.entries.length);
-      },
-    ),
+    fc.property(fc.array(fc.tuple(batch, edits), { maxLength: 3 }), edits, fc.nat(600), async (batches, late, cut) => {
+      const whole = segmentOf(batches);
+      for (const [at, byte] of late) if (at % 2 === 0) whole[(at / 2) % whole.length] = byte;
+      const opened = await open(cut % 3 === 0 ? whole.subarray(0, cut) : whole).catch((error: unknown) => {
+        if (!(error instanceof WalError)) throw error;
+      });
+      outcomes.add(opened === undefined ? "rejected" : opened.repaired === null ? "whole" : "repaired");
+      if (opened === undefined) return;
+      const begins = opened.snapshot?.base.index ?? 0;
+      assert.ok(opened.entries.every((entry, at) => entry.index === begins + 1 + at));
+      assert.ok(opened.hardState.commit <= begins + opened.entries.length);
+    }),
     { numRuns: 2000 },
   );
   assert.equal(outcomes.size, 3);
@@ -97,7 +92,7 @@ function segmentOf(batches: readonly (readonly [WalBatch, readonly (readonly [nu
     for (const [position, byte] of recordsBytes > 0 ? changes : [])
       bytes[BATCH_START_BYTES + (position % recordsBytes)] = byte;
     chain = crc32c(bytes, chain, FRAME_BYTES, FRAME_BYTES + 12);
-    for (let frame = BATCH_START_BYTES; frame + FRAME_BYTES <= BATCH_START_BYTES + recordsBytes; ) {
+    for (let frame = BATCH_START_BYTES; frame + FRAME_BYTES <= BATCH_START_BYTES + recordsBytes;) {
       const end = Math.min(frame + FRAME_BYTES + bytes.readUInt32LE(frame), bytes.length);
       chain = crc32c(bytes, crc32c(bytes, chain, frame, frame + 4), frame + 8, end);
       bytes.writeUInt32LE(chain, frame + 4);

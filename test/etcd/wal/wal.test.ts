@@ -39,14 +39,14 @@ const draft: fc.Arbitrary<Draft> = fc
     vote: fc.option(fc.bigInt({ min: 0n, max: 2n ** 64n - 1n })),
   })
   .filter(({ data, vote }) => data.length > 0 || vote !== null);
-const keeping = fc.infiniteStream(fc.boolean());
+const keeping = fc.iterator(fc.boolean(), { minLength: Infinity });
 /** Generates values for the WAL's `preallocateBytes` option. */
 const preallocation = fc.constantFrom(0, 0, 30, 700, 4096);
 const drafts = (maxLength: number): fc.Arbitrary<Draft[]> => fc.array(draft, { minLength: 1, maxLength });
 
 test("appended batches are replayed in order across restarts and segments", async () => {
   await fc.assert(
-    fc.asyncProperty(drafts(25), fc.nat(400), preallocation, fc.nat(5), async (all, size, zeros, restartEvery) => {
+    fc.property(drafts(25), fc.nat(400), preallocation, fc.nat(5), async (all, size, zeros, restartEvery) => {
       const disk = new MemoryDisk();
       let opened = await open(disk, size, zeros);
       let log = EMPTY;
@@ -96,7 +96,7 @@ for (const rest of ["the file's end", "zeros"] as const) {
 
 test("a power cut during a write keeps every acknowledged batch, and all or nothing of the last batch", async () => {
   await fc.assert(
-    fc.asyncProperty(drafts(8), draft, fc.nat(600), preallocation, keeping, async (all, last, size, zeros, keeps) => {
+    fc.property(drafts(8), draft, fc.nat(600), preallocation, keeping, async (all, last, size, zeros, keeps) => {
       const { disk, logs, wal } = await written(all, size, zeros);
       const stalled = new Promise<void>((resolve) => {
         disk.before = (call) => (call === "sync" ? stall(resolve) : undefined);
@@ -133,7 +133,7 @@ test("a power cut that loses any set of the last batch's sectors is repaired, an
 
 test("any flipped bit is reported with file and offset", async () => {
   await fc.assert(
-    fc.asyncProperty(drafts(8), fc.nat(300), fc.nat(), fc.nat(7), async (all, size, position, bit) => {
+    fc.property(drafts(8), fc.nat(300), fc.nat(), fc.nat(7), async (all, size, position, bit) => {
       const { disk, wal } = await written(all, size);
       await wal.close();
       const files = disk.names().map((name) => ({ name, bytes: disk.contents(name).slice() }));
@@ -180,7 +180,7 @@ slowTest("a changed byte is detected at any sector alignment, also between all-z
 
 test("a batch start always shares one sector with part of the previous seal", async () => {
   await fc.assert(
-    fc.asyncProperty(drafts(25), async (all) => {
+    fc.property(drafts(25), async (all) => {
       const { disk, wal, batchBytes } = await written(all);
       await wal.close();
       const bytes = disk.contents(disk.names()[0] as string);
@@ -377,20 +377,25 @@ test("a power loss while creating the log leaves no log or an empty one, and an 
   const { disk: done } = await written([]);
   const steps = done.calls.length;
   await fc.assert(
-    fc.asyncProperty(fc.nat(steps), fc.nat(steps), fc.infiniteStream(fc.boolean()), async (first, second, keeps) => {
-      let disk = new MemoryDisk();
-      let wasOpened = false;
-      for (const stop of [first, second]) {
-        wasOpened ||= await openUntil(disk, stop);
-        disk = disk.crash(() => keeps.next().value);
-      }
-      const opened = await open(disk);
-      assert.deepEqual([logOf(opened), opened.repaired], [EMPTY, null]);
-      assert.ok(opened.existed || !wasOpened, "an opened log was lost");
-      const vote = { hardState: hardStateOf(1, 7n, 0), entries: [] };
-      await append(opened.wal, vote);
-      assert.deepEqual(logOf(await open(disk.crash(() => keeps.next().value))), after(EMPTY, vote));
-    }),
+    fc.property(
+      fc.nat(steps),
+      fc.nat(steps),
+      fc.iterator(fc.boolean(), { minLength: Infinity }),
+      async (first, second, keeps) => {
+        let disk = new MemoryDisk();
+        let wasOpened = false;
+        for (const stop of [first, second]) {
+          wasOpened ||= await openUntil(disk, stop);
+          disk = disk.crash(() => keeps.next().value);
+        }
+        const opened = await open(disk);
+        assert.deepEqual([logOf(opened), opened.repaired], [EMPTY, null]);
+        assert.ok(opened.existed || !wasOpened, "an opened log was lost");
+        const vote = { hardState: hardStateOf(1, 7n, 0), entries: [] };
+        await append(opened.wal, vote);
+        assert.deepEqual(logOf(await open(disk.crash(() => keeps.next().value))), after(EMPTY, vote));
+      },
+    ),
     { numRuns: 500 },
   );
 });
@@ -399,7 +404,7 @@ test("a power loss at any step of segment rotation loses nothing acknowledged", 
   const { disk: done } = await written([drafted("one"), drafted("two")], 60);
   const steps = done.calls.length;
   await fc.assert(
-    fc.asyncProperty(fc.nat(steps), fc.infiniteStream(fc.boolean()), async (stop, keeps) => {
+    fc.property(fc.nat(steps), fc.iterator(fc.boolean(), { minLength: Infinity }), async (stop, keeps) => {
       const { disk, logs, wal } = await written([drafted("one")], 60);
       const before = logs.at(-1) as Log;
       const next = batchOf(before, drafted("two"), 2);

@@ -12,8 +12,8 @@ const range: fc.Arbitrary<KeyRange> = fc.oneof(
 );
 const step = fc.oneof(fc.record({ add: range }), fc.record({ remove: fc.nat(50) }), fc.record({ search: key }));
 
-test("a lookup finds exactly the items whose range contains the key, under adds and removes", () => {
-  fc.assert(
+test("a lookup finds exactly the items whose range contains the key, under adds and removes", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 120 }), (steps) => {
       const index = new RangeIndex<number>();
       const present: { range: KeyRange; item: number }[] = [];

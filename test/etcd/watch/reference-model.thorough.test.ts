@@ -233,9 +233,9 @@ class World {
   }
 }
 
-test("each watcher gets its events once, in order and in whole revisions, or is cancelled as compacted", () => {
+test("each watcher gets its events once, in order and in whole revisions, or is cancelled as compacted", async () => {
   const seen = { compacted: 0, whole: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 100 }), fc.boolean(), (steps, hasLargeRevisions) => {
       const world = new World(hasLargeRevisions);
       for (const each of steps) world.take(each);

@@ -76,7 +76,7 @@ function resultsOf(records: RunRecords): {
   return { findings: checks.flatMap(({ findings }) => findings), kinds: checks.map(({ verdict }) => verdict) };
 }
 
-test("no check reports a correct store's history, whether complete, truncated or without optional fields", () => {
+test("no check reports a correct store's history, whether complete, truncated or without optional fields", async () => {
   let decided = 0;
   const property = fc.property(fc.nat(), fc.integer({ min: 1, max: 60 }), leaseScene, (seed, operations, lease) => {
     const prng = new Prng(seed);
@@ -87,11 +87,11 @@ test("no check reports a correct store's history, whether complete, truncated or
     deepEqual(resultsOf(bare(records)).findings, []);
     deepEqual(resultsOf(truncated(records, prng.pick(records.operations).endNs)).findings, []);
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
   equal(decided > runs(300) * 4, true, `only ${decided / runs(300)} of six checks passed on average`);
 });
 
-test("no check confuses a put and a rewrite of unknown outcome that have the same value", () => {
+test("no check confuses a put and a rewrite of unknown outcome that have the same value", async () => {
   const ambiguous = { keys: 1, unknown: 40, writes: 90, conditional: 0, values: 2, anew: 40 };
   const property = fc.property(fc.nat(), fc.integer({ min: 3, max: 14 }), (seed, operations) => {
     const prng = new Prng(seed);
@@ -99,15 +99,15 @@ test("no check confuses a put and a rewrite of unknown outcome that have the sam
     deepEqual(resultsOf(records).findings, []);
     deepEqual(resultsOf(bare(records)).findings, []);
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });
 
-test("no check reports a correct store's history from only the fields that Kubernetes reads", () => {
+test("no check reports a correct store's history from only the fields that Kubernetes reads", async () => {
   const traits = { profile: "kubernetes", deviations: [] } as const;
   const property = fc.property(fc.nat(), fc.integer({ min: 1, max: 60 }), (seed, operations) => {
     const prng = new Prng(seed);
     const records = simulate(prng, { ...shapeOf(prng, operations), serializable: 0, conditional: 100, anew: 0 });
     deepEqual(resultsOf({ ...records, leases: [], header: { ...records.header, traits } }).findings, []);
   });
-  fc.assert(property, { numRuns: 150 });
+  await fc.assert(property, { numRuns: 150 });
 });

@@ -70,8 +70,8 @@ test("the check is inconclusive without a keepalive, or with fewer leases than p
   assert.equal(checkLease([granted, record("keepalive", 1, 1, 4)], { planned: 2 }).verdict, "unknown");
 });
 
-test("a correct store is never reported, however its responses overlap", () => {
-  fc.assert(
+test("a correct store is never reported, however its responses overlap", async () => {
+  await fc.assert(
     fc.property(scene, (scene) => {
       const records = simulateLease(scene);
       assert.deepEqual(earlyExpiries(records), []);
@@ -80,8 +80,8 @@ test("a correct store is never reported, however its responses overlap", () => {
   );
 });
 
-test("a store that drops a live lease is reported exactly when no renewal and expiry times explain the responses", () => {
-  fc.assert(
+test("a store that drops a live lease is reported exactly when no renewal and expiry times explain the responses", async () => {
+  await fc.assert(
     fc.property(scene, (scene) => {
       const records = simulateLease(scene, scene.dropMs);
       assert.equal(earlyExpiries(records).length > 0, !explicable(records), JSON.stringify(records));
@@ -109,8 +109,8 @@ function explicable(records: readonly LeaseRecord[]): boolean {
   );
 }
 
-test("a store that drops a live lease is reported whenever the client sees the loss within the TTL", () => {
-  fc.assert(
+test("a store that drops a live lease is reported whenever the client sees the loss within the TTL", async () => {
+  await fc.assert(
     fc.property(scene, fc.integer({ min: 0, max: 900 }), (scene, afterMs) => {
       const responses = simulateLease({ ...scene, requests: scene.requests.map((each) => ({ ...each, ask: false })) });
       const renewed = responses.filter(({ outcome }) => outcome.kind === "ok" && outcome.ttlSeconds > 0);

@@ -362,9 +362,9 @@ function smallHistory(seed: number, unknown: number): OperationRecord[] {
 }
 
 for (const unknown of [0, 40])
-  test(`with ${unknown} % unknown outcomes the check agrees exactly with brute force`, () => {
+  test(`with ${unknown} % unknown outcomes the check agrees exactly with brute force`, async () => {
     const counts = { valid: 0, invalid: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(), (seed) => {
         const operations = smallHistory(seed, unknown);
         if (operations.every((operation) => operation.outcome.kind !== "ok")) return;
@@ -388,8 +388,8 @@ const MEDIUM: Shape = {
   writes: 50,
 };
 
-test("histories of a correct store are valid", () => {
-  fc.assert(
+test("histories of a correct store are valid", async () => {
+  await fc.assert(
     fc.property(fc.nat(), (seed) => {
       const { operations } = simulate(new Prng(seed), MEDIUM);
       const result = checkOne("linearizable", { operations });

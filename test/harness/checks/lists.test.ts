@@ -74,8 +74,8 @@ function verdictOf(scenario: Scenario, lists: readonly ListRecord[], compactions
 const steps = fc.array(fc.record({ key: fc.nat(6), deletion: fc.boolean() }), { minLength: 4, maxLength: 40 });
 const AFTER = 1000;
 
-test("every list of a correct store is accepted: at any revision, in pages, as a count", () => {
-  fc.assert(
+test("every list of a correct store is accepted: at any revision, in pages, as a count", async () => {
+  await fc.assert(
     fc.property(steps, fc.nat(), fc.integer({ min: 1, max: 4 }), (written, pick, limit) => {
       const scenario = replay(written);
       const newest = scenario.states.length - 1;
@@ -98,7 +98,7 @@ test("every list of a correct store is accepted: at any revision, in pages, as a
   );
 });
 
-test("a missing or extra key, or a wrong value, order, count, more flag or revision is reported", () => {
+test("a missing or extra key, or a wrong value, order, count, more flag or revision is reported", async () => {
   const swap = (kvs: readonly Kv[]): readonly Kv[] => [kvs[1] as Kv, kvs[0] as Kv, ...kvs.slice(2)];
   const mutations: Readonly<Record<string, (right: Ok) => Ok>> = {
     "a key is missing": (right) => ({ ...right, kvs: right.kvs.slice(1), count: right.count - 1 }),
@@ -113,7 +113,7 @@ test("a missing or extra key, or a wrong value, order, count, more flag or revis
     "a wrong more flag": (right) => ({ ...right, more: true }),
     "an old revision": (right) => ({ ...right, revision: right.revision - 1 }),
   };
-  fc.assert(
+  await fc.assert(
     fc.property(steps, fc.constantFrom(...Object.keys(mutations)), (written, mutation) => {
       const scenario = replay([...written, { key: 7, deletion: false }, { key: 8, deletion: false }]);
       const newest = scenario.states.length - 1;

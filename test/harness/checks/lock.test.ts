@@ -114,7 +114,7 @@ function simulate(acquisitions: readonly Acquisition[], bug: Bug | null) {
   return { locks, leases, visible };
 }
 
-test("a correct store is never reported, whatever is delayed or lost", () => {
+test("a correct store is never reported, whatever is delayed or lost", async () => {
   let given = 0;
   const property = fc.property(fc.array(turn, { minLength: 1, maxLength: 20 }), (acquisitions) => {
     const { locks, leases, visible } = simulate(acquisitions, null);
@@ -123,19 +123,19 @@ test("a correct store is never reported, whatever is delayed or lost", () => {
     given += judged;
     assert.equal(verdict, judged > 0 ? "valid" : "unknown");
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
   assert.ok(given > runs(300));
 });
 
 for (const bug of ["grants to an expired lease", "grants out of turn", "expires leases early"] as const) {
-  test(`a store that ${bug} is reported whenever that is observable`, () => {
+  test(`a store that ${bug} is reported whenever that is observable`, async () => {
     let planted = 0;
     const property = fc.property(fc.array(turn, { minLength: 2, maxLength: 20 }), (acquisitions) => {
       const { locks, leases, visible } = simulate(acquisitions, bug);
       if (visible > 0) planted++;
       assert.equal(checkLocks(locks, leases).verdict === "invalid", visible > 0);
     });
-    fc.assert(property, { numRuns: 100 });
+    await fc.assert(property, { numRuns: 100 });
     assert.ok(planted > runs(100) / 4, `planted in ${planted}`);
   });
 }

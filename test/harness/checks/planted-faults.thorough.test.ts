@@ -192,7 +192,7 @@ const PLANTED: Readonly<Partial<Record<CheckName, Readonly<Record<string, Planti
 
 for (const [check, faults] of Object.entries(PLANTED) as [CheckName, Readonly<Record<string, Planting>>][]) {
   for (const [name, planting] of Object.entries(faults)) {
-    test(`${check} finds ${name}`, () => {
+    test(`${check} finds ${name}`, async () => {
       let planted = 0;
       const property = fc.property(fc.nat(), (seed) => {
         const prng = new Prng(seed);
@@ -203,7 +203,7 @@ for (const [check, faults] of Object.entries(PLANTED) as [CheckName, Readonly<Re
         const options = { checks: [check], windows: [], interruptedBy: null, nowMs: () => 0 };
         equal(runChecks(wrong, options).verdict, "invalid");
       });
-      fc.assert(property, { numRuns: 30 });
+      await fc.assert(property, { numRuns: 30 });
       equal(planted > runs(30) / 2, true, `planted in ${planted} of ${runs(30)} histories`);
     });
   }

@@ -106,8 +106,8 @@ const SHAPE = {
   writes: 40,
 };
 
-test("reads of a correct store whose members lag are valid, and wrong contents are caught", () => {
-  fc.assert(
+test("reads of a correct store whose members lag are valid, and wrong contents are caught", async () => {
+  await fc.assert(
     fc.property(fc.nat(), (seed) => {
       const prng = new Prng(seed);
       const { operations } = simulate(prng, SHAPE);
@@ -170,8 +170,8 @@ test("staleness counts from the first acknowledgement of a higher revision to th
   ]);
 });
 
-test("staleness agrees with comparing every read with every response", () => {
-  fc.assert(
+test("staleness agrees with comparing every read with every response", async () => {
+  await fc.assert(
     fc.property(fc.nat(), (seed) => {
       const { operations } = simulate(new Prng(seed), SHAPE);
       const windows = [{ name: "during" as const, startNs: 0, endNs: Number.MAX_SAFE_INTEGER }];

@@ -33,9 +33,9 @@ function verdictOf(records: RunRecords): Verdict {
   return runChecks(records, { checks: CHECKS, windows: [], interruptedBy: null, nowMs: () => 0 });
 }
 
-test("a correct shared store passes, but fails if its history claims to be exclusive", () => {
+test("a correct shared store passes, but fails if its history claims to be exclusive", async () => {
   let failed = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(), (seed) => {
       const among = { ...simulate(new Prng(seed), { ...SHAPE, others: true }), leases: [] };
       deepEqual(

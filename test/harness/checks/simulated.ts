@@ -285,8 +285,7 @@ function nameOf(member: number): string {
 }
 
 type Unsuccessful =
-  | { readonly kind: "failed"; readonly reason: string }
-  | { readonly kind: "unknown"; readonly reason: string };
+  { readonly kind: "failed"; readonly reason: string } | { readonly kind: "unknown"; readonly reason: string };
 
 /** The outcome that the client observes. */
 function outcomeOf<Result>(fate: Fate, result: Result | null): Result | Unsuccessful {

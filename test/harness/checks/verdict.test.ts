@@ -192,9 +192,9 @@ const SHAPE = {
   writes: 50,
 };
 
-test("a whole run of a correct store is valid, although its stale reads are not linearizable", () => {
+test("a whole run of a correct store is valid, although its stale reads are not linearizable", async () => {
   const seen = { valid: 0, invalid: 0, unknown: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(), (seed) => {
       const records = simulate(new Prng(seed), SHAPE);
       const verdict = runChecks(

@@ -305,8 +305,8 @@ function simulated(seed: number): Simulated {
   return simulate(new Prng(seed), SHAPE);
 }
 
-test("watchers of a correct store are valid", () => {
-  fc.assert(
+test("watchers of a correct store are valid", async () => {
+  await fc.assert(
     fc.property(fc.nat(), (seed) => {
       const result = check(simulated(seed));
       deepEqual(result.findings, []);
@@ -317,8 +317,8 @@ test("watchers of a correct store are valid", () => {
 });
 
 for (const [name, mutate] of Object.entries(MUTATIONS)) {
-  test(`seeded mutation is caught: ${name}`, () => {
-    fc.assert(
+  test(`seeded mutation is caught: ${name}`, async () => {
+    await fc.assert(
       fc.property(fc.nat(), (seed) => {
         const history = simulated(seed);
         // Mutate the first watcher, which sees everything, but not its last event: dropping that one is undetectable.

@@ -36,9 +36,9 @@ const history = fc
       .map(([start, what], i) => ({ id: 100 + i, start, input: what })),
   }));
 
-test("the search agrees with trying every order, unknown outcomes included", () => {
+test("the search agrees with trying every order, unknown outcomes included", async () => {
   const counts = { valid: 0, invalid: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(history, ({ known, unknown }) => {
       const expected = linearizableByTryingAll(registerModel, known, unknown) ? "valid" : "invalid";
       counts[expected]++;
@@ -49,8 +49,8 @@ test("the search agrees with trying every order, unknown outcomes included", () 
   equal(Math.min(counts.valid, counts.invalid) > runs(8_000) / 8, true, JSON.stringify(counts));
 });
 
-test("a search run in slices reaches the same verdict as an uninterrupted one", () => {
-  fc.assert(
+test("a search run in slices reaches the same verdict as an uninterrupted one", async () => {
+  await fc.assert(
     fc.property(history, fc.integer({ min: 1, max: 5 }), ({ known, unknown }, slice) => {
       const cut = { known, uncertain: uncertainClasses(unknown) };
       const search = new LinearizationSearch(registerModel, cut);
@@ -62,8 +62,8 @@ test("a search run in slices reaches the same verdict as an uninterrupted one", 
   );
 });
 
-test("the operations that returned before the counterexample are linearizable", () => {
-  fc.assert(
+test("the operations that returned before the counterexample are linearizable", async () => {
+  await fc.assert(
     fc.property(history, ({ known, unknown }) => {
       const uncertain = uncertainClasses(unknown);
       const search = new LinearizationSearch(registerModel, { known, uncertain });

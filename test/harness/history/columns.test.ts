@@ -11,10 +11,10 @@ import { simulate } from "../checks/simulated.ts";
 
 const SHAPE = { operations: 300, keys: 5, clients: 4, members: 3, watchers: 4, unknown: 20, serializable: 40 };
 
-test("a column stores any safe integers, however far apart", () => {
+test("a column stores any safe integers, however far apart", async () => {
   const number = fc.oneof(fc.nat(9), fc.integer(), fc.maxSafeInteger());
   const writes = fc.array(fc.tuple(fc.nat(10_000), number), { maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(writes, (written) => {
       const column = new IntColumn();
       for (const [row, value] of written) column.set(row, value);
@@ -37,8 +37,8 @@ test("operations and watch events round-trip through the columns", () => {
   );
 });
 
-test("sortedBy matches a stable sort", () => {
-  fc.assert(
+test("sortedBy matches a stable sort", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(50), { maxLength: 300 }), fc.nat(300), (numbers, ordered) => {
       // Real histories are nearly sorted, so sort a prefix of the input.
       const values = [...numbers.slice(0, ordered).sort((a, b) => a - b), ...numbers.slice(ordered)];

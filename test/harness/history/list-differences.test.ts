@@ -74,7 +74,7 @@ test("any lists read back as they were, also with misplaced and repeated keys", 
   // Lists draw on a few pairs, so that many of them repeat.
   const picks = fc.array(fc.tuple(fc.array(fc.nat(3)), fc.constantFrom("a", "a\0", "b\0")));
   await fc.assert(
-    fc.asyncProperty(fc.array(pair, { minLength: 4, maxLength: 4 }), picks, async (pool, picked) => {
+    fc.property(fc.array(pair, { minLength: 4, maxLength: 4 }), picks, async (pool, picked) => {
       const lists = picked.map(([own, from]) =>
         listOf(
           own.map((at) => pool[at] as RecordedKeyValue),

@@ -214,9 +214,9 @@ async function inDirectory(use: (directory: string) => Promise<void>): Promise<v
   }
 }
 
-slowTest("lines written from the columns equal the JSON of their records, byte for byte", () => {
+slowTest("lines written from the columns equal the JSON of their records, byte for byte", async () => {
   const odd = fc.oneof(fc.string({ unit: "binary" }), fc.constantFrom('"', "\\", "\ud800", "\u0000".repeat(3000)));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), odd, (steps, text) => {
       const recorder = new Recorder({ ...NAMES, phases: ["warm-up", text] });
       play(steps, recorder);
@@ -255,7 +255,7 @@ test("recorded histories round-trip through the history file", async () => {
   await inDirectory(async (directory) => {
     const file = join(directory, "history.jsonl.gz");
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 60 }), async (steps) => {
         const recorder = new Recorder(NAMES);
         const expected = play(steps, recorder);
         await writeHistory(file, HEADER, recorder.records());

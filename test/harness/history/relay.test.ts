@@ -77,8 +77,8 @@ function play(log: OperationLog, { name, outcome, numbers: [a, b, c, d], value, 
   log.operationIdentity(id, { ...HEADER, raftTerm: d % 2 }, endNs);
 }
 
-test("operations relayed by two workers give the history that recording them directly gives", () => {
-  fc.assert(
+test("operations relayed by two workers give the history that recording them directly gives", async () => {
+  await fc.assert(
     fc.property(fc.array(operation, { minLength: 30, maxLength: 60 }), (operations) => {
       const direct = new Recorder(NAMES);
       const { recorder, merger, a, b } = relay();

@@ -1,4 +1,4 @@
-/** Tunnels through proxies. Only Node 22 and later refuse a socket with unread data, so CI also runs the newest. */
+/** Tunnels through proxies. They depend on details of Node's sockets, so CI also runs them on the newest Node. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer as createHttpServer, request as httpRequest } from "node:http";

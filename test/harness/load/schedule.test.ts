@@ -135,9 +135,9 @@ test("a Zipfian picker chooses key i in proportion to 1 / (i + 1)^0.99", () => {
     assert.ok(Math.abs(count / 100_000 - (weights[i] as number) / total) < 0.006, `key ${i}: ${count}`);
 });
 
-test("a key's bytes, text and index round-trip, and other bytes have no index", () => {
+test("a key's bytes, text and index round-trip, and other bytes have no index", async () => {
   const keys = new Keys({ prefix: "ключ/", count: 1234 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(1233), (index) => {
       assert.equal(new TextDecoder().decode(keys.bytes(index)), keys.text(index));
       assert.equal(keys.indexOf(keys.bytes(index)), index);
@@ -157,8 +157,8 @@ test("the range end is the first key after the prefix", () => {
   assert.deepEqual([...high.rangeEnd()], [0]);
 });
 
-test("a value names the put that wrote it, whatever was written before it into the same buffer", () => {
-  fc.assert(
+test("a value names the put that wrote it, whatever was written before it into the same buffer", async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 16, max: 300 }),
       fc.array(fc.nat(0x7fffffff), { minLength: 1, maxLength: 50 }),
@@ -174,8 +174,8 @@ test("a value names the put that wrote it, whatever was written before it into t
   );
 });
 
-test("a damaged value names no put", () => {
-  fc.assert(
+test("a damaged value names no put", async () => {
+  await fc.assert(
     fc.property(fc.nat(99_999), fc.nat(31), fc.integer({ min: 1, max: 255 }), (id, at, flip) => {
       const values = new Values(32);
       const value = values.write(id).slice();

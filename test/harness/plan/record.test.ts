@@ -143,9 +143,9 @@ const target = fc.constantFrom<Plan["target"]>(
 );
 const words = fc.string({ unit: "grapheme", minLength: 1, maxLength: 20 });
 
-test("random plans with arbitrary names survive the round trip", () => {
+test("random plans with arbitrary names survive the round trip", async () => {
   const space = searchSpaceFor("ts");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(), words, words, target, fc.boolean(), (seed, description, name, target, named) => {
       const plan = { ...randomPlan(seed, "random", space), description };
       const nameOf = (old: string): string => {

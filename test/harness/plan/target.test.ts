@@ -60,8 +60,8 @@ test("each form of target parses, and malformed ones do not", () => {
     assert.equal(parseTarget(text), null, text);
 });
 
-test("an accepted version is always a safe folder name", () => {
-  fc.assert(
+test("an accepted version is always a safe folder name", async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: "binary", maxLength: 12 }), (text) => {
       const target = parseTarget(`etcd@${text}`);
       if (target === null) return;

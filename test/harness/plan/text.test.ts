@@ -149,7 +149,7 @@ test("a stray character is reported itself, without the errors that it causes", 
   assert.match(errorOf(changed("mix: { put: 1 }", "<<: 7")), /Merge sources must be maps/);
 });
 
-test("any YAML either parses or throws PlanError", () => {
+test("any YAML either parses or throws PlanError", async () => {
   assert.match(errorOf("phases: &p [*p]"), /^p\.yaml:1:13 recursive alias of &p$/);
   assert.match(errorOf("target: &t { a: { b: *t } }"), /recursive alias of &t/);
   const pieces = [
@@ -194,7 +194,7 @@ test("any YAML either parses or throws PlanError", () => {
       ".inf",
     ],
   ];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom(...pieces), { maxLength: 20 }), fc.nat(TEXT.length), (chosen, at) => {
       for (const text of [chosen.join(""), TEXT.slice(0, at) + chosen.join("") + TEXT.slice(at)])
         try {

@@ -85,7 +85,7 @@ test("a crash and a fault without effect reach JUnit and the annotations, althou
   assert.deepEqual(annotationsOf(verdictOf("valid").outcome), []);
 });
 
-test("every output agrees with the exit code, whatever the evidence", () => {
+test("every output agrees with the exit code, whatever the evidence", async () => {
   const subjects = Array.from({ length: 14 }, (_, i) => `subject ${i}`);
   const anyEvidence = fc.record({
     subject: fc.constantFrom(...subjects),
@@ -93,7 +93,7 @@ test("every output agrees with the exit code, whatever the evidence", () => {
     summary: fc.constantFrom("fine", HOSTILE),
   }) as fc.Arbitrary<Evidence>;
   const fewOrMany = fc.oneof(fc.array(anyEvidence, { maxLength: 3 }), fc.array(anyEvidence, { maxLength: 40 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fewOrMany, (evidence) => {
       const outcome = decideOutcome(
         evidence.map(({ subject }) => subject),

@@ -47,8 +47,8 @@ test("a warning alone, or an empty list of expected results, is inconclusive", (
   assert.equal(decideOutcome([], [one("a", "pass")]).status, "INCONCLUSIVE");
 });
 
-test("adding a failure never lowers the severity", () => {
-  fc.assert(
+test("adding a failure never lowers the severity", async () => {
+  await fc.assert(
     fc.property(anyExpected, anyEvidence, anyOf(failures), (expected, evidence, failure) => {
       const before = decideOutcome(expected, evidence);
       const after = decideOutcome(expected, [...evidence, failure]);
@@ -58,9 +58,9 @@ test("adding a failure never lowers the severity", () => {
   );
 });
 
-test("removing required evidence never yields a pass", () => {
+test("removing required evidence never yields a pass", async () => {
   const passing = fc.array(anyOf(["pass", "known", "warning"]), { maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(anyExpected, passing, fc.constantFrom(...SUBJECTS), (expected, evidence, removed) => {
       const left = evidence.filter(({ subject }) => subject !== removed);
       assert.equal(decideOutcome([...expected, removed], left).exitCode, 3);
@@ -68,8 +68,8 @@ test("removing required evidence never yields a pass", () => {
   );
 });
 
-test("a part's failure survives any number of later attempts that pass", () => {
-  fc.assert(
+test("a part's failure survives any number of later attempts that pass", async () => {
+  await fc.assert(
     fc.property(anyOf(failures), fc.nat(3), (failure, retries) => {
       const part = { subject: "run", summary: "passed" };
       const first = decideOutcome([failure.subject], [failure]);
@@ -80,8 +80,8 @@ test("a part's failure survives any number of later attempts that pass", () => {
   );
 });
 
-test("a part has the same status and exit code in a combined outcome as on its own", () => {
-  fc.assert(
+test("a part has the same status and exit code in a combined outcome as on its own", async () => {
+  await fc.assert(
     fc.property(anyExpected, anyEvidence, (expected, evidence) => {
       const part = decideOutcome(expected, evidence);
       const whole = decideOutcome(["run"], evidenceOfPart({ subject: "run", summary: "passed" }, part));

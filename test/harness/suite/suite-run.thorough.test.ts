@@ -224,7 +224,7 @@ test("no later run and no resumption erases a violation, a crash, a hang or a li
     alsoMissed: fc.boolean(),
     isInterrupted: fc.boolean(),
   });
-  const holds = fc.asyncProperty(scenarios, async ({ suite, before, failure, alsoMissed, isInterrupted }) => {
+  const holds = fc.property(scenarios, async ({ suite, before, failure, alsoMissed, isInterrupted }) => {
     const fake = fakeSuiteRunner(t);
     const results = [...before, alsoMissed ? { ...MISSED, ...failure } : failure];
     const script: Script = (_, count, stop) => {

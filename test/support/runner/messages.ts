@@ -39,7 +39,7 @@ export function send(message: Message): void {
   // Newer releases of readline also end a line at these two characters, which JSON leaves unescaped.
   const json = JSON.stringify(message).replaceAll("\u2028", "\\u2028").replaceAll("\u2029", "\\u2029");
   const line = Buffer.from(`${json}\n`);
-  for (let written = 0; written < line.length; ) written += writeSync(MESSAGES_FD, line, written);
+  for (let written = 0; written < line.length;) written += writeSync(MESSAGES_FD, line, written);
 }
 
 /** A process that is killed may leave half a line. */

@@ -4,8 +4,6 @@ import type { TestEvent } from "node:test/reporters";
 import { inspect } from "node:util";
 import { ALWAYS_SELECTED, FILE_SUITE, type Message, send } from "./messages.ts";
 
-/** How Node 20 reports a test that the pattern excludes. Later releases leave such a test out. */
-const EXCLUDED = "test name does not match pattern";
 const TOTAL = /^(tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) [\d.]+$/;
 const INTERNAL_FRAME = /\n +at .*\bnode:[\w/]+:\d+:\d+\)?/g;
 
@@ -34,7 +32,6 @@ function messageOf({ type, data }: TestEvent): Message | null {
     return isReported ? null : { kind: "failed", name, error: errorText(error) };
   }
   const reason = data.skip || data.todo;
-  if (reason === EXCLUDED) return null;
   if (reason) return { kind: "skipped", name, reason: reason === true ? "no reason given" : reason };
   return data.details.type === "suite" ? null : { kind: "passed", name };
 }

@@ -8,8 +8,8 @@ import { pathToFileURL } from "node:url";
 import { ALWAYS_SELECTED, FILE_SUITE, send } from "./messages.ts";
 import { listHandlesOnSignal, reportCpuTime, reportFinished } from "./status.ts";
 
-// If a test waits for something that can no longer happen, Node 20 cancels it and reports no later test, and newer
-// releases wait for ever. Either way, the remaining files need another process.
+// If a test waits for something that can no longer happen, Node reports no later test, so the remaining files need
+// another process.
 let isStuck = false;
 async function giveUp(): Promise<void> {
   isStuck = true;

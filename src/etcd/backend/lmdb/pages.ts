@@ -228,7 +228,7 @@ class PageReader {
     // The first key of a branch is implied by its parent.
     if (!isAscending(page, isLeaf ? nodes : nodes.slice(1), from, to, walk.compare))
       throw this.#damage(`the keys of page ${number} are out of order`);
-    for (let at = 0, runEnd = 0; at < nodes.length; ) {
+    for (let at = 0, runEnd = 0; at < nodes.length;) {
       if (isLeaf) {
         at = this.#visitRecords(walk, page, nodes, at);
       } else {

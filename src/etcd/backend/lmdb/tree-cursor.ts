@@ -135,7 +135,7 @@ export class TreeCursor {
     }
     const { windowBytes } = this.#file;
     const first = this.#overflowOffset();
-    for (let copied = 0; copied < length; ) {
+    for (let copied = 0; copied < length;) {
       const start = (first + copied) % windowBytes;
       const part = Math.min(length - copied, windowBytes - start);
       const { buffer } = this.#file.window(Math.floor((first + copied) / windowBytes));

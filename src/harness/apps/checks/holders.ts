@@ -1,6 +1,5 @@
 /** Checks that each lock or leadership of an application has one holder at a time. */
 
-import { groupBy } from "../../../base/group-by.ts";
 import { findingOf } from "../../checks/findings.ts";
 import type { CheckKind } from "../../checks/kind.ts";
 import { lengthOf, type Span } from "../../metrics/intervals.ts";
@@ -158,7 +157,7 @@ function unlockedBefore(first: ClaimedHold, second: ClaimedHold): boolean {
  */
 function sharingDoubts(lock: Lock, overlaps: readonly Overlap[]): readonly string[] {
   const parts = overlaps.flatMap(({ former, next, ...span }) => [former, next].map((hold) => ({ ...span, hold })));
-  const filled = [...groupBy(parts, ({ hold }) => hold)].filter(
+  const filled = [...Map.groupBy(parts, ({ hold }) => hold)].filter(
     ([{ acting }, spans]) => lengthOf(new SpanSet(spans).spans) > lengthOf(acting) / 2,
   );
   if (filled.length <= lock.holds.length / 2) return [];

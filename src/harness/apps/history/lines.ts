@@ -29,7 +29,7 @@ export class LineSplitter {
   *split(chunk: Buffer, atNs: number): Generator<string | null> {
     const second = Math.floor(atNs / 1e9);
     if (second !== this.#second) [this.#second, this.#spentBytes] = [second, 0];
-    for (let start = 0; start < chunk.length; ) {
+    for (let start = 0; start < chunk.length;) {
       const isFlooded = this.#spentBytes >= this.#limits.bytesPerSecond;
       const newline = isFlooded ? -1 : chunk.indexOf(NEWLINE, start);
       const part = chunk.subarray(start, newline < 0 ? chunk.length : newline);

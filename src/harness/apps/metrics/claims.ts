@@ -3,7 +3,6 @@
  * are inferred from the keys that an instance obtained before it announced a hold.
  */
 
-import { groupBy } from "../../../base/group-by.ts";
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { type AppRecord, type AppRecordOf, recordsOfKind } from "../model/checks.ts";
@@ -55,13 +54,13 @@ export class Claims {
     const names = new Set(recordsOfKind(records, "acquired").map(({ lock }) => lock));
     const claims = claimsOf(records, names);
     const losses = records.filter(isLoss);
-    this.#byInstance = groupBy(claims, ({ owned }) => owned.instance);
-    this.#byLockKey = groupBy(claims, ({ lockKey }) => lockKey);
-    this.#attempts = groupBy(recordsOfKind(records, "asked"), (asked) => lockKeyOf(asked, names));
-    this.#losses = groupBy(losses, ({ instance }) => instance);
-    this.#lostLeases = groupBy(recordsOfKind(losses, "lease-ended"), ({ lease }) => lease);
+    this.#byInstance = Map.groupBy(claims, ({ owned }) => owned.instance);
+    this.#byLockKey = Map.groupBy(claims, ({ lockKey }) => lockKey);
+    this.#attempts = Map.groupBy(recordsOfKind(records, "asked"), (asked) => lockKeyOf(asked, names));
+    this.#losses = Map.groupBy(losses, ({ instance }) => instance);
+    this.#lostLeases = Map.groupBy(recordsOfKind(losses, "lease-ended"), ({ lease }) => lease);
     this.#revocations = recordsOfKind(losses, "lease-revoked");
-    this.#exits = groupBy(recordsOfKind(records, "exited"), ({ instance }) => instance);
+    this.#exits = Map.groupBy(recordsOfKind(records, "exited"), ({ instance }) => instance);
   }
 
   /** Adds the store's side to the holds of one lock, which are in order of their start. */
@@ -87,7 +86,7 @@ export class Claims {
 
   /** When each instance asked for the lock of `holds`: it tried to get `key`, or had it and was still running. */
   requestsFor(key: string, holds: readonly Hold[]): readonly (Span & { readonly instance: string })[] {
-    const holdsBy = groupBy(holds, ({ acquired }) => acquired.instance);
+    const holdsBy = Map.groupBy(holds, ({ acquired }) => acquired.instance);
     const attempts = (this.#attempts.get(key) ?? []).map(({ instance, atNs }) => {
       const own = holdsBy.get(instance) ?? [];
       const grantedNs = own[partitionPoint(own, ({ startNs }) => startNs < atNs)]?.startNs;
@@ -113,7 +112,7 @@ export class Claims {
 
 /** The `lockKey` of at least half of one lock's holds. A single hold may have been linked to an unrelated key. */
 export function commonKey(holds: readonly ClaimedHold[]): string | undefined {
-  const byKey = groupBy(holds, ({ claim }) => claim?.lockKey);
+  const byKey = Map.groupBy(holds, ({ claim }) => claim?.lockKey);
   return [...byKey].find(([key, same]) => key !== undefined && same.length >= holds.length / 2)?.[0];
 }
 

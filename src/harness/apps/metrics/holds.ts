@@ -1,6 +1,5 @@
 /** Derives from the records of one application who held its lock or leadership when. */
 
-import { groupBy } from "../../../base/group-by.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import type { RunEvent } from "../../model/events.ts";
@@ -58,7 +57,7 @@ export function isOpen({ end }: Hold): boolean {
 
 /** The holds of each lock, by its name. */
 export function holdsByLock(records: readonly AppRecord[]): ReadonlyMap<string | undefined, readonly Hold[]> {
-  return groupBy(holdsOf(records), ({ acquired }) => acquired.lock);
+  return Map.groupBy(holdsOf(records), ({ acquired }) => acquired.lock);
 }
 
 /** Whether a failed probe ended the hold, so that what the instance then did is unknown. */

@@ -1,6 +1,5 @@
 /** Derives the history of each lock of an application: how its holds ended, when it was idle, and its failovers. */
 
-import { groupBy } from "../../../base/group-by.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import type { RunEvent } from "../../model/events.ts";
@@ -49,7 +48,7 @@ export function locksOf(
   const claims = new Claims(records);
   const faults = faultEffects(events);
   const isTapped = whyUnobserved(records) === null;
-  const grants = groupBy(recordsOfKind(records, "lease-granted"), ({ lease }): string | null => lease);
+  const grants = Map.groupBy(recordsOfKind(records, "lease-granted"), ({ lease }): string | null => lease);
   const ended = new Map(
     recordsOfKind(records, "lease-ended").map((one): [string | null, LeaseEnd] => [one.lease, one]),
   );
@@ -58,7 +57,7 @@ export function locksOf(
     const claimed = claims.attachTo(printed);
     return { name, claimed, key: commonKey(claimed) };
   });
-  const locksByKey = groupBy(locks, ({ key }) => key);
+  const locksByKey = Map.groupBy(locks, ({ key }) => key);
   return locks.map(({ name, claimed, key }) => {
     const ttlMs =
       longestTtlMs(claimed.flatMap(({ claim }) => grants.get(claim?.owned.lease ?? null) ?? [])) ?? anyTtlMs;

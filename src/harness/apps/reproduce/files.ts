@@ -3,7 +3,6 @@ import { isUtf8 } from "node:buffer";
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, relative, resolve } from "node:path";
-import { groupBy } from "../../../base/group-by.ts";
 import { asShipped } from "../../plan/shipped.ts";
 import { PLAN_MAX_BYTES } from "../../plan/text.ts";
 import { filesOfPlugin } from "../../plugins/files.ts";
@@ -87,7 +86,7 @@ function readFiles(all: readonly AppFile[]): Readonly<Record<"texts" | "omitted"
     if (reason !== null) omitted.set(file.path, reason);
   }
   let room = FILES_MAX_BYTES;
-  for (const [path, uses] of groupBy(all, (file) => file.path)) {
+  for (const [path, uses] of Map.groupBy(all, (file) => file.path)) {
     if (omitted.has(path)) continue;
     // A script needs only the type from package.json, but a plan that names the file needs all of it.
     const excerpt = uses.every((use) => use.text !== undefined) ? uses[0]?.text : undefined;

@@ -164,7 +164,7 @@ export class AppObserver {
     if (prefix === undefined) return;
     const recorder = this.#recorders.get(app.name) as AppRecorder;
     const { signal } = this.#watching;
-    for (let fromRevision = firstRevision; ; )
+    for (let fromRevision = firstRevision; ;)
       try {
         for await (const { key, value, revision } of this.#etcd.watch({ prefix, fromRevision, signal }))
           recorder.add({

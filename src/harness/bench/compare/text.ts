@@ -1,6 +1,5 @@
 /** The wording that the evidence, the tables and the charts share. */
 
-import { groupBy } from "../../../base/group-by.ts";
 import { buildText, labelWithOrigin } from "../../model/build.ts";
 import { type Caveat, inComparison } from "../../model/caveats.ts";
 import { formatMetric, formatPercent, plural } from "../../model/format.ts";
@@ -57,7 +56,7 @@ export function syncText({ promises: { flushed, isOwnCount } }: Build): string {
 export function pairCaveats(changes: readonly Pick<Change, "figure">[], pairs: readonly Pair[]): readonly Caveat[] {
   const values = changes.flatMap(({ figure }) => {
     const all = pairs.flatMap((pair) => pair.qualifiers?.[figure] ?? []);
-    return [...groupBy(all, qualifierText).values()].map((qualifiers) => ({
+    return [...Map.groupBy(all, qualifierText).values()].map((qualifiers) => ({
       name: `${figure} (${qualifiers.length} of ${pairs.length} pairs)`,
       qualifiers,
     }));

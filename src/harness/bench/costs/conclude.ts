@@ -1,6 +1,5 @@
 /** Turns the pairs of a comparison of costs into evidence and an outcome. It has no side effects. */
 import { assert } from "../../../base/assert.ts";
-import { groupBy } from "../../../base/group-by.ts";
 import { COST_MEASURES, isErratic } from "../../metrics/cost-measures.ts";
 import { COST_MEASURE_NAMES, type CostCase, type CostMeasureName, splitCostMetric } from "../../model/costs.ts";
 import { capitalize, plural } from "../../model/format.ts";
@@ -199,14 +198,14 @@ function incomparableEvidence(measure: CostMeasureName): Evidence {
 
 function skipEvidence({ samples, names }: CostFindings): readonly Evidence[] {
   const skips = samples.flatMap(({ skipped }) => skipped);
-  return [...groupBy(skips, ({ side, reason }) => `${names[side]} ${reason}`)].map(([reason, cases]) => {
+  return [...Map.groupBy(skips, ({ side, reason }) => `${names[side]} ${reason}`)].map(([reason, cases]) => {
     const { text, ...details } = listed(cases);
     return { subject: "cases", kind: "warning", summary: `Skipped ${text}: ${reason}`, ...details };
   });
 }
 
 function lackEvidence({ samples, names }: CostFindings): readonly Evidence[] {
-  const bySides = groupBy(COST_MEASURE_NAMES, (measure) => {
+  const bySides = Map.groupBy(COST_MEASURE_NAMES, (measure) => {
     const lacking = SIDES.filter((side) => samples.some(({ lacked }) => lacked[side].has(measure)));
     return lacking.length === SIDES.length ? "both" : lacking[0];
   });

@@ -1,6 +1,5 @@
 /** The result of a comparison of costs, as a document. */
 import { assert } from "../../../base/assert.ts";
-import { groupBy } from "../../../base/group-by.ts";
 import { acceptingFactor, COST_MEASURES } from "../../metrics/cost-measures.ts";
 import { COST_CASES, type CostCase } from "../../model/costs.ts";
 import { formatBytes, formatDuration, plural } from "../../model/format.ts";
@@ -60,7 +59,7 @@ export function costDocument(comparison: Comparison, commands: CostCommands): Re
   const ofListedCases = [...new Set(listed.map(({ costCase }) => costCase))].flatMap((costCase) =>
     results.filter((one) => one.costCase === costCase),
   );
-  const grids = [...groupBy(results, ({ costCase }) => titleOf(costCase))].map(([title, all]) =>
+  const grids = [...Map.groupBy(results, ({ costCase }) => titleOf(costCase))].map(([title, all]) =>
     costGrid(title, all, names),
   );
   return {

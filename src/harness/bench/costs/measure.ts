@@ -41,7 +41,7 @@ interface Burst {
 export async function rehearse(runs: Both<CaseRun>, costCase: ActiveCase): Promise<Burst> {
   const { countMax = COUNT.max } = workOf(costCase);
   const clients = clientsOf(costCase);
-  for (let count = clients; ; ) {
+  for (let count = clients; ;) {
     const paces = await together((side) => runs[side].warmUp(count));
     const next = countFor(TRIAL, paces, countMax / 3);
     if (next >= 2 * count) {

@@ -1,6 +1,5 @@
 /** The result of each limit on a cost, as it is stored and as it is shown. */
 import { assert } from "../../../base/assert.ts";
-import { groupBy } from "../../../base/group-by.ts";
 import { COST_MEASURES, isErratic } from "../../metrics/cost-measures.ts";
 import { type CostMetric, type RatioBound, splitCostMetric } from "../../model/costs.ts";
 import { formatMetric } from "../../model/format.ts";
@@ -95,7 +94,7 @@ function boundOf(isFloor: Both<boolean>): RatioBound | undefined {
 export function byImportance(results: readonly CostResult[]): readonly CostResult[] {
   return (["fail", "inconclusive", "pass"] as const).flatMap((decision) => {
     const byRatio = results.filter((one) => one.decision === decision).sort((a, b) => b.ratio - a.ratio);
-    return [...groupBy(byRatio, ({ costCase }) => costCase).values()].flatMap((ofCase) =>
+    return [...Map.groupBy(byRatio, ({ costCase }) => costCase).values()].flatMap((ofCase) =>
       ofCase.toSorted((a, b) => Number(b.measure === "cpu") - Number(a.measure === "cpu")),
     );
   });

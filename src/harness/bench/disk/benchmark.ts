@@ -124,7 +124,7 @@ class RealFile implements TestFile {
 
   write(offset: number, bytes: number): void {
     const from = this.#writtenBytes % (CHUNK_BYTES - bytes);
-    for (let done = 0; done < bytes; )
+    for (let done = 0; done < bytes;)
       done += fs.writeSync(this.#descriptor, this.#data, from + done, bytes - done, offset + done);
     this.#writtenBytes += bytes;
   }

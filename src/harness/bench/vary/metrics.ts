@@ -1,5 +1,4 @@
 /** The metrics of `run --vary` and `run --repeat`: which ones to show, and what their values over several runs say. */
-import { groupBy } from "../../../base/group-by.ts";
 import { mean, sum } from "../../../base/sum.ts";
 import { knownBeside, knownMetrics, planMetrics } from "../../metrics/known.ts";
 import { measureOf } from "../../metrics/measures.ts";
@@ -95,7 +94,7 @@ function mainMetrics(plan: Plan): readonly string[] {
 function mainClasses({ phases }: Plan, sent: readonly OperationClass[]): readonly OperationClass[] {
   const open = phases.filter(({ measured, loop }) => measured && loop.kind === "open");
   const weightOf = (name: OperationClass): number => sum(open.map(({ mix }) => mix[name] ?? 0));
-  const kinds = groupBy(sent, (name) => {
+  const kinds = Map.groupBy(sent, (name) => {
     const { request, serializable } = OPERATIONS[name];
     if (request !== "get") return "write";
     return serializable ? "serializable" : "linearizable";

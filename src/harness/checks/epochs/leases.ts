@@ -1,5 +1,4 @@
 /** Carries leases over a cut, moves those that nothing mentions to the archive, and recalls them from there. */
-import { groupBy } from "../../../base/group-by.ts";
 import type { RunHistory } from "../../history/run-history.ts";
 import type { LeaseRecord } from "../../model/history.ts";
 import { simpleCalls } from "../index/calls.ts";
@@ -37,7 +36,7 @@ export function recallLeases(
     `${lease} ${action} ${member} ${startNs} ${endNs} ${outcome.kind}`;
   const records = new Map(old.flatMap((lease) => lease.records.map((record) => [nameOf(record), record] as const)));
   for (const record of present) records.delete(nameOf(record));
-  const byId = groupBy([...old.flatMap(({ past }) => past ?? []), ...pasts], ({ id }) => id);
+  const byId = Map.groupBy([...old.flatMap(({ past }) => past ?? []), ...pasts], ({ id }) => id);
   const joined = Array.from(byId, ([id, own]): PastLease => {
     const ends = new Map(own.flatMap((past) => past.ends.map((end) => [end.revision, end] as const)));
     return { id, ends: [...ends.values()], gone: own.at(-1)?.gone ?? null };
@@ -69,7 +68,7 @@ export function cutLeases(replay: Replay, cut: Cut, staying: ReadonlySet<object>
     const gone = revision <= cut.revision && byNs < cut.beforeNs ? { revision, byNs } : null;
     return { id, ends: [...(earlier.get(id)?.ends ?? []), ...ends], gone: gone ?? earlier.get(id)?.gone ?? null };
   };
-  const byId = groupBy(history.recorded.leases, ({ lease }) => lease);
+  const byId = Map.groupBy(history.recorded.leases, ({ lease }) => lease);
   return Array.from(new Set([...byId.keys(), ...gaps.leases.keys()]), (id) => {
     const own = byId.get(id) ?? [];
     const longest = own.toSorted((a, b) => untilNs(b) - untilNs(a))[0];

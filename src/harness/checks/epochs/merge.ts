@@ -4,7 +4,6 @@
  * A violation stays, and so does a doubt that may hide one. Missing evidence is decided by the last epoch, from the
  * counts of the whole run.
  */
-import { groupBy } from "../../../base/group-by.ts";
 import type { DoubtCause } from "../../model/doubts.ts";
 import type { Checked, CheckResult, Finding, StalenessSummary } from "../../model/verdict.ts";
 import { CHECK_KINDS } from "../catalogue.ts";
@@ -20,7 +19,7 @@ const MISSING_EVIDENCE: readonly (DoubtCause | undefined)[] = ["nothing-to-check
  * own, and add up. All else describes the run so far, and is taken from `next`.
  */
 export function mergeEpochs(merged: Checked | null, next: Checked): Checked {
-  const results = groupBy([...(merged?.checks ?? []), ...next.checks], ({ check }) => check);
+  const results = Map.groupBy([...(merged?.checks ?? []), ...next.checks], ({ check }) => check);
   // The window `during` lasts until the last heal, so another fault adds to it what was `after` so far.
   const hadFault = merged?.afterStartNs !== next.afterStartNs;
   const staleness = (merged?.staleness ?? []).map(
@@ -129,8 +128,8 @@ function mergeStaleness<Name extends string>(rows: readonly StalenessSummary<Nam
     outdated: (a.outdated ?? 0) + (b.outdated ?? 0),
     worstAgeNs: Math.max(a.worstAgeNs ?? 0, b.worstAgeNs ?? 0),
   });
-  return [...groupBy(rows, ({ window }) => window).values()].flatMap((ofWindow) =>
-    [...groupBy(ofWindow, ({ member, side }) => `${member} ${side}`).values()]
+  return [...Map.groupBy(rows, ({ window }) => window).values()].flatMap((ofWindow) =>
+    [...Map.groupBy(ofWindow, ({ member, side }) => `${member} ${side}`).values()]
       .map((own) => own.reduce(add))
       .sort((a, b) => (a.member < b.member ? -1 : 1)),
   );

@@ -121,7 +121,7 @@ type NextGap = (revision: number) => number;
 /** Adds to `doubts` each gap that `nextGap` finds, with the gaps that follow it in a row. */
 function withEveryGap(doubts: readonly Doubt[], nextGap: NextGap, { history, gaps }: Replay): Doubt[] {
   const spans: RevisionSpan[] = [...doubts];
-  for (let first = nextGap(history.initialRevision + 1); Number.isFinite(first); ) {
+  for (let first = nextGap(history.initialRevision + 1); Number.isFinite(first);) {
     const next = history.writeRevisions[history.writesThrough(first)] ?? gaps.clock.lastRevision + 1;
     spans.push({ first, last: next - 1 });
     first = nextGap(next);
@@ -164,7 +164,7 @@ function suspectsOf({ history, gaps, prover, unexplained }: Replay, archived: Ar
       observed.pins.get(gap)?.some((pin) => pin.key === key && !shows(pin, "lease")) === true;
     const vague = own.filter((gap) => !known.isChangeKnown(key, gap) || (mayHaveOtherLease && lacksLease(gap)));
     const nextGap: NextGap = (revision) => {
-      for (let from = Math.max(revision, Math.min(possibleFrom, nextOf(vague, revision))); ; ) {
+      for (let from = Math.max(revision, Math.min(possibleFrom, nextOf(vague, revision))); ;) {
         const gap = Math.min(nextOf(own, from), Math.max(from, spanFrom(spans, from)?.first ?? Infinity));
         // A log with a guess need not agree with the watches.
         from = hasGuess ? gap : Math.min(observed.nextUnwatched(key, gap), nextOf(vague, gap));

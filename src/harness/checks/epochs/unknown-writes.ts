@@ -1,7 +1,6 @@
 /**
  * Keeps account of the writes of unknown outcome across cuts: which are spent, which are archived, and which return.
  */
-import { groupBy } from "../../../base/group-by.ts";
 import type { Call, KeyRange, PutCall } from "../../model/calls.ts";
 import { effectsOf } from "../gaps/effects.ts";
 import { callOfRecord, type SimpleCall, simpleCalls } from "../index/calls.ts";
@@ -104,7 +103,7 @@ export function spendingAt({ history, gaps }: Replay, settlement: Settlement, re
  */
 export function recallWrites(archive: Archive, recent: readonly UnknownWrite[], replay: Replay): UnknownWrite[] {
   const recentIds = new Set(recent.map(({ id }) => id));
-  const recentByPartition = groupBy(recent, partitionOf);
+  const recentByPartition = Map.groupBy(recent, partitionOf);
   const read = (partition: number): UnknownWrite[] => {
     const all = [
       ...archive.read(partition).flatMap(({ write }) => write ?? []),
@@ -119,7 +118,7 @@ export function recallWrites(archive: Archive, recent: readonly UnknownWrite[], 
   const wanted = (writes: readonly UnknownWrite[]): UnknownWrite[] =>
     writes.filter((write) => !recentIds.has(write.id) && isUseful(write));
   const recalled: UnknownWrite[][] = [];
-  const shownIn = groupBy(multiKey, ({ spent }) => keyPartition(spent?.shown?.key ?? ""));
+  const shownIn = Map.groupBy(multiKey, ({ spent }) => keyPartition(spent?.shown?.key ?? ""));
   for (let partition = 0; partition < KEY_PARTITIONS; partition++) {
     const writes = read(partition);
     if (writes.length === 0) continue;
@@ -145,7 +144,7 @@ class Rivals {
     const all = writes.flatMap((write) =>
       changingSteps(write).map((step) => ({ step, request: JSON.stringify(callOf(write)) })),
     );
-    this.#byKey = groupBy(all, ({ step }) => (step.kind === "delete" && step.rangeEnd ? null : step.key));
+    this.#byKey = Map.groupBy(all, ({ step }) => (step.kind === "delete" && step.rangeEnd ? null : step.key));
   }
 
   mayBeLeft(write: UnknownWrite): boolean {
@@ -168,7 +167,7 @@ class Rivals {
 /** Returns a filter that bounds a recall: of writes that the window cannot tell apart, it passes as many as can fit. */
 function usefulIn({ history, gaps }: Replay): (write: UnknownWrite) => boolean {
   const { store, initialRevision } = history;
-  const pins = groupBy([...gaps.observed.pins.values()].flat(), ({ key }) => key.name);
+  const pins = Map.groupBy([...gaps.observed.pins.values()].flat(), ({ key }) => key.name);
   const sensitive = new Set(Array.from(gaps.candidates.valueSensitive, ({ name }) => name));
   const open = gaps.known.openBetween(initialRevision, gaps.clock.lastRevision);
   const taken = new Map<string, number>();
@@ -204,7 +203,7 @@ export function tradePlaces(
 ): UnknownWrite[] {
   const isSeen = (write: UnknownWrite): boolean =>
     gaps.observed.pins.get(used.get(write) ?? 0)?.some(({ value }) => value !== UNKNOWN) === true;
-  const substitutes = groupBy(
+  const substitutes = Map.groupBy(
     writes.filter((write) => write.spent === undefined && !isSeen(write)),
     shapeOf,
   );

@@ -1,5 +1,4 @@
 /** Carries watch sessions over a cut: how much of the log they still need, and what remains of their records. */
-import { groupBy } from "../../../base/group-by.ts";
 import { partitionPoint } from "../../../base/partition-point.ts";
 import { packDeliveries } from "../../history/deliveries.ts";
 import type { DeliveriesRecord, WatcherRecord } from "../../model/history.ts";
@@ -19,7 +18,7 @@ export function unfinishedSessions(history: IndexedHistory): readonly Session[] 
 /** The highest floor that leaves each watch the changes that it has yet to deliver, with the states before them. */
 export function floorOfWatches(history: IndexedHistory, settlement: Settlement): number {
   let needed = Infinity;
-  for (const sessions of groupBy(unfinishedSessions(history), ({ selects }) => JSON.stringify(selects)).values()) {
+  for (const sessions of Map.groupBy(unfinishedSessions(history), ({ selects }) => JSON.stringify(selects)).values()) {
     const { selects } = sessions[0] as Session;
     const changes = changesIn(history.store, selects);
     const nextUnsettled = settlement.nextUnsettledIn(selects);
@@ -51,7 +50,7 @@ export function cutWatches(history: IndexedHistory, cut: Cut): KeptWatches {
     for (const { record } of notices.slice(from.notices)) kept.records.push(record);
     for (const row of events.subarray(from.events)) rows.push(row);
   };
-  for (const [watcher, sessions] of groupBy(history.sessions, (session) => session.watcher)) {
+  for (const [watcher, sessions] of Map.groupBy(history.sessions, (session) => session.watcher)) {
     let hasEvents = sessions[0]?.past?.hasEvents ?? false;
     for (const [at, session] of sessions.entries()) {
       const released = releasedOf(cut, session);

@@ -1,6 +1,5 @@
 /** The changes of a span of revisions, sorted by key and stored in columns, so that a million keys need no objects. */
 import { assert } from "../../../base/assert.ts";
-import { groupBy } from "../../../base/group-by.ts";
 import { type KeyState, type LoggedChange, precedes, UNKNOWN } from "../model/store.ts";
 
 /** A change whose key is known from the context. `ordinal` orders the changes of one revision. */
@@ -60,7 +59,7 @@ export class Layer {
   /** `changes` are in the order of the log. */
   static of(changes: readonly NamedChange[]): Layer {
     const changeAt = (ordinal: number): NamedChange => changes[ordinal] as NamedChange;
-    const byName = groupBy([...changes.keys()], (ordinal) => changeAt(ordinal).key.name);
+    const byName = Map.groupBy([...changes.keys()], (ordinal) => changeAt(ordinal).key.name);
     const builder = new LayerBuilder(changes.length);
     for (const name of [...byName.keys()].sort((a, b) => (precedes(a, b) ? -1 : 1))) {
       for (const ordinal of byName.get(name) ?? []) builder.addRow(changeAt(ordinal), ordinal);

@@ -1,5 +1,4 @@
 /** What the history says about the lifetime of each lease that has keys. */
-import { groupBy } from "../../../base/group-by.ts";
 import { classifyError } from "../../model/etcd-errors.ts";
 import type { LeaseRecord } from "../../model/history.ts";
 import { MemberClocks } from "../member-clocks.ts";
@@ -50,7 +49,7 @@ export function leasesOf(history: IndexedHistory, older: ReadonlySet<string>): R
   }
   for (const { id } of history.past?.leases ?? []) attach(id, null, -1, false);
   const clocks = new MemberClocks(history.recorded);
-  for (const [id, own] of groupBy(history.recorded.leases, ({ lease }) => lease)) {
+  for (const [id, own] of Map.groupBy(history.recorded.leases, ({ lease }) => lease)) {
     const lease = leases.get(id);
     if (lease === undefined) continue;
     addRenewals(lease, own, clocks);

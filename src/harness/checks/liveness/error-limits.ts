@@ -1,6 +1,5 @@
 /** Compares error rates with their limits, and keeps what the verdict needs of them once their requests are gone. */
 
-import { groupBy } from "../../../base/group-by.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import { MIX, shapeLabel, WATCH_STREAM } from "../../model/account.ts";
@@ -107,7 +106,7 @@ export function evaluateRates(
   return {
     excesses: worstOf(excesses),
     outages: earliestOfEach([...(earlier.outages ?? []), ...excesses.flatMap(outagesOf)].sort(byTime)),
-    shapes: [...groupBy(sums, shapeLabel).values()].map((own) => own.reduce(addSums)),
+    shapes: [...Map.groupBy(sums, shapeLabel).values()].map((own) => own.reduce(addSums)),
     planned: {
       symptoms: [...earlier.planned.symptoms, ...planned.map(plannedText)].slice(0, SYMPTOMS_MAX),
       count: planned.reduce((sum, { errors }) => sum + errors, earlier.planned.count),
@@ -192,7 +191,7 @@ function worstOf(excesses: readonly Excess[]): Excess[] {
       Number(a.isWindow) - Number(b.isWindow) ||
       b.share - a.share,
   );
-  return [...groupBy(sorted, ({ subject }) => subject).values()]
+  return [...Map.groupBy(sorted, ({ subject }) => subject).values()]
     .slice(0, SYMPTOMS_MAX)
     .map(([worst]) => worst as Excess);
 }

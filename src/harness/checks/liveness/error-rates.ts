@@ -4,7 +4,6 @@
  */
 
 import { assert } from "../../../base/assert.ts";
-import { groupBy } from "../../../base/group-by.ts";
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Operations } from "../../history/operations.ts";
 import type { Interval, Span } from "../../metrics/intervals.ts";
@@ -82,7 +81,7 @@ export function* windowRates(gap: Gap, steps: number, epoch: EpochTimes): Iterab
   const { phase } = interval;
   const stepsInGap = Math.ceil((gap.endNs - gap.startNs) / STEP_NS);
   if (stepsInGap <= steps || phase.slices !== undefined) return;
-  const byStep = groupBy(gap.batches, ({ startNs }) => Math.floor((startNs - gap.startNs) / STEP_NS));
+  const byStep = Map.groupBy(gap.batches, ({ startNs }) => Math.floor((startNs - gap.startNs) / STEP_NS));
   // A rate that has risen beyond the store's capacity stays there, even once nothing succeeds in time any more.
   const isRamp = phase.loop.kind === "open" && seeksCapacity(phase);
   for (let first = 0; first + steps <= stepsInGap; first++) {
@@ -103,7 +102,7 @@ function ratesOf(
   load: readonly Batch[],
 ): ErrorRate[] {
   const mix = load.filter(({ workload }) => workload === MIX);
-  return [...groupBy(batches, shapeLabel).values()].flatMap((all) => {
+  return [...Map.groupBy(batches, shapeLabel).values()].flatMap((all) => {
     const { workload, shape } = all[0] as Batch;
     // The mix is what overloads a store, so it also explains the timeouts of the workloads beside it.
     const isOverload = overloadOf(
@@ -119,7 +118,7 @@ function ratesOf(
       ...totalOf(own, isOverload),
       ...refusedIn(own, isOverload),
     });
-    const byMember = [...groupBy(all, ({ member }) => member)].map(([member, own]) => ({ ...rate(own), member }));
+    const byMember = [...Map.groupBy(all, ({ member }) => member)].map(([member, own]) => ({ ...rate(own), member }));
     const shares = byMember.map(({ member, errors, requests }) => ({ member, share: errors / requests }));
     return [{ ...rate(all), member: null }, ...(byMember.length < 2 ? [] : byMember)].map((one) => ({
       ...one,

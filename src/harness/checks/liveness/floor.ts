@@ -3,7 +3,6 @@
  * Where not even that is demanded, a long outage gets a warning.
  */
 import { assert } from "../../../base/assert.ts";
-import { groupBy } from "../../../base/group-by.ts";
 import { partitionPoint } from "../../../base/partition-point.ts";
 import { sum } from "../../../base/sum.ts";
 import type { Operations } from "../../history/operations.ts";
@@ -249,7 +248,7 @@ class OutageFinder {
 
 /** Joins the intervals of each phase, or of each slice of one. */
 function phaseSpans(intervals: readonly Interval[]): readonly Span[] {
-  return [...groupBy(intervals, ({ phase }) => phase.name).values()]
+  return [...Map.groupBy(intervals, ({ phase }) => phase.name).values()]
     .flatMap((own) => new SpanSet(own).spans)
     .sort((a, b) => a.startNs - b.startNs);
 }

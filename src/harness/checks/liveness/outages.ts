@@ -1,5 +1,4 @@
 /** Names what was stuck when requests failed, which is the identity of a liveness failure. */
-import { groupBy } from "../../../base/group-by.ts";
 import { sum } from "../../../base/sum.ts";
 import { demandsOf } from "../../model/account.ts";
 import { ALL_WRITES, stuckOfShape } from "../../model/failure.ts";
@@ -45,7 +44,7 @@ function needsQuorum({ shape }: ShapeRate): boolean {
 
 /** The earliest outage of each thing, in the order in which they are first listed. */
 export function earliestOfEach(outages: readonly Outage[]): Outage[] {
-  return [...groupBy(outages, ({ what }) => what).values()].flatMap((same) => {
+  return [...Map.groupBy(outages, ({ what }) => what).values()].flatMap((same) => {
     const [first, ...later] = same.toSorted(byTime);
     return first === undefined ? [] : withLaterMembers(first, later);
   });

@@ -1,5 +1,4 @@
 /** Checks the end of a run: every member must serve again, and pass the recovery probe. */
-import { groupBy } from "../../../base/group-by.ts";
 import { mostFrequent } from "../../../base/most-frequent.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import type { RecoveryFailure } from "../../model/account.ts";
@@ -54,7 +53,7 @@ export function checkRecovery(
     const others = all.filter((failed) => limitOf(failed) === undefined);
     const [limit] = others.length === 0 ? all.map(limitOf) : [];
     const failures = limit === undefined ? others : all;
-    const outages = [...groupBy(failures, ({ shape }) => shape)].map(([shape, own]) => {
+    const outages = [...Map.groupBy(failures, ({ shape }) => shape)].map(([shape, own]) => {
       const members = [...new Set(own.map(({ member }) => member))].sort();
       const { label, reason } = mainError(own);
       const keys = own[0]?.key === undefined ? "" : ` of the load's keys, such as ${oneLine(own[0].key)},`;

@@ -1,6 +1,5 @@
 /** Decides whether the cluster kept a client waiting for too long, given all that can excuse it. */
 
-import { groupBy } from "../../../base/group-by.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import type { LEASE_EXPIRY, LOCK_HANDOVER, PROGRESS_REQUESTS } from "../../model/failure.ts";
@@ -98,7 +97,7 @@ export function evaluateWaits(
   const [first] = evaluated;
   const outages = evaluated.flatMap(({ part, dueNs, fails }) => (part && fails ? outageOf(part, dueNs, health) : []));
   // A thousand late leases must not displace the only late handover.
-  const firstOfDuty = [...groupBy(evaluated, ({ wait }) => wait.duty).values()].map(([earliest]) => earliest);
+  const firstOfDuty = [...Map.groupBy(evaluated, ({ wait }) => wait.duty).values()].map(([earliest]) => earliest);
   const kept = evaluated.filter((one, i) => i < KEPT_MAX || firstOfDuty.includes(one));
   return {
     evidence: first?.part ? [failure(outages, symptoms, first.fails ? null : stalls.excuse, first.part)] : [],

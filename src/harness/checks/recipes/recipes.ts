@@ -1,6 +1,5 @@
 /** Checks what the client library has told the applications of the workload `recipes`. */
 
-import { groupBy } from "../../../base/group-by.ts";
 import { plural } from "../../model/format.ts";
 import type { CustomRecord } from "../../model/history.ts";
 import { canFailOver } from "../../model/recipes.ts";
@@ -39,7 +38,7 @@ export function checkRecipes(records: readonly CustomRecord[], clocks: MemberClo
   const entries = entriesOf(records);
   const all = RULES.flatMap((rule) => [...rule(entries, clocks)]).sort((a, b) => (a.atNs ?? 0) - (b.atNs ?? 0));
   const findings = new Findings();
-  for (const [earliest, ...others] of groupBy(all, (each) => each.class).values())
+  for (const [earliest, ...others] of Map.groupBy(all, (each) => each.class).values())
     if (earliest !== undefined) findings.addFinding({ ...earliest, count: 1 + others.length });
   const { hold, increment, registration, final } = entries;
   const locks = hold.filter(({ name }) => name.startsWith("locks/")).length;

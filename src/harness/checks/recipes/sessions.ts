@@ -1,6 +1,5 @@
 /** The rules for what sessions hold: locks, leaderships and service registrations. */
 
-import { groupBy } from "../../../base/group-by.ts";
 import { formatRoughDuration } from "../../model/format.ts";
 import type { Finding } from "../../model/verdict.ts";
 import type { MemberClocks } from "../member-clocks.ts";
@@ -19,7 +18,7 @@ function endedEarly(endedNs: number, knownNs: number, clocks: MemberClocks): boo
 
 /** All clients run in the harness's process, so their times are from one clock. */
 export function* checkHolds({ hold }: Entries, clocks: MemberClocks): Generator<Finding> {
-  for (const [name, holds] of groupBy(hold, (each) => each.name)) {
+  for (const [name, holds] of Map.groupBy(hold, (each) => each.name)) {
     const [first, ...later] = holds.toSorted((a, b) => a.startNs - b.startNs);
     if (first === undefined) continue;
     let [longest, highest] = [first, first];
@@ -50,7 +49,7 @@ export function* checkFencedWrites({ "fenced-write": writes }: Entries): Generat
 }
 
 export function* checkObservers({ leader }: Entries): Generator<Finding> {
-  for (const seen of groupBy(leader, ({ client, name }) => `${client} ${name}`).values())
+  for (const seen of Map.groupBy(leader, ({ client, name }) => `${client} ${name}`).values())
     for (const [i, each] of seen.entries()) {
       const before = seen[i - 1];
       if (before === undefined || each.fence >= before.fence) continue;

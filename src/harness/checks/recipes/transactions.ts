@@ -1,5 +1,4 @@
 /** The rules for transactions that each add 1 to a shared counter and to the client's own. */
-import { groupBy } from "../../../base/group-by.ts";
 import type { IncrementEntry } from "../../model/recipes.ts";
 import type { Finding } from "../../model/verdict.ts";
 import { type Entries, finding, type Timed } from "./steps.ts";
@@ -30,7 +29,7 @@ export function* checkOrder({ increment }: Entries): Generator<Finding> {
  */
 export function* checkExactlyOnce({ increment, final }: Entries): Generator<Finding> {
   const last = final.at(-1);
-  const byClient = groupBy(increment, ({ client }) => client);
+  const byClient = Map.groupBy(increment, ({ client }) => client);
   for (const client of new Set([...byClient.keys(), ...(last?.counters.keys() ?? [])])) {
     let commit: Timed<IncrementEntry> | undefined;
     let unknown = 0;

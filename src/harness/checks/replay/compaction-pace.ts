@@ -3,7 +3,6 @@
  * keeps no history at all: one that serves no later page of a list, and no prev_kv.
  */
 
-import { groupBy } from "../../../base/group-by.ts";
 import { formatRoughDuration } from "../../model/format.ts";
 import { BY_RECORDS } from "../gaps/proven.ts";
 import type { Explanation } from "./anomaly.ts";
@@ -19,7 +18,7 @@ export const APART_NS = 60e9;
  * or a cancellation that the store sent, or a missing prev_kv of a key that certainly existed.
  */
 export function checkCompactionPace(replay: Replay, compactions: Compactions): void {
-  for (const own of groupBy(replay.losses, ({ check }) => check).values()) checkLosses(replay, compactions, own);
+  for (const own of Map.groupBy(replay.losses, ({ check }) => check).values()) checkLosses(replay, compactions, own);
 }
 
 function checkLosses(replay: Replay, compactions: Compactions, losses: readonly Loss[]): void {

@@ -1,5 +1,4 @@
 /** Compares the keys that time-to-live requests return with those that the log attaches to the lease. */
-import { groupBy } from "../../../base/group-by.ts";
 import { partitionPoint } from "../../../base/partition-point.ts";
 import { formatTimestamp } from "../../model/format.ts";
 import { declares } from "../../model/store-traits.ts";
@@ -133,7 +132,7 @@ function lowestApplied(history: IndexedHistory): (request: number) => number {
   if (hasOtherLeader || !(isLaunched || history.isExclusive) || declares(header, "backend-member-ids"))
     return () => history.floor;
   const responses = Array.from(rowsWhere(history.length, (i) => history.entry(i)?.result != null));
-  const byMember = groupBy(
+  const byMember = Map.groupBy(
     responses.sort((a, b) => history.endNs(a) - history.endNs(b)),
     (i) => history.member(i),
   );

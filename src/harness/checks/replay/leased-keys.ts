@@ -1,5 +1,4 @@
 /** Checks that a key can be put only on a live lease, and goes when its lease ends. */
-import { groupBy } from "../../../base/group-by.ts";
 import type { LeaseEnd } from "../gaps/lease-ends.ts";
 import { BY_RECORDS, type Proven } from "../gaps/proven.ts";
 import { executedCalls } from "../index/calls.ts";
@@ -108,7 +107,7 @@ function checkRevocations({ history, gaps, anomalies }: Replay): void {
   const requests = history.entries.flatMap(({ record }, at) =>
     record.type === "lease" && record.outcome.kind !== "failed" ? { record, i: history.operations.length + at } : [],
   );
-  for (const [id, own] of groupBy(requests, ({ record }) => record.lease)) {
+  for (const [id, own] of Map.groupBy(requests, ({ record }) => record.lease)) {
     const recorded = own.filter(({ record }) => record.action === "grant").length;
     const grants = recorded > 0 && gaps.olderLeases.has(id) ? recorded + 1 : recorded;
     const revocations = own.filter(({ record }) => record.action === "revoke" && record.outcome.kind === "ok");

@@ -1,5 +1,4 @@
 /** Compares what each watch delivered with the log, by the rules that etcd's robustness tests name. */
-import { groupBy } from "../../../base/group-by.ts";
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { RunHistory } from "../../history/run-history.ts";
 import type { Doubt } from "../../model/doubts.ts";
@@ -47,7 +46,7 @@ export function checkWatches(replay: Replay, compactions: Compactions): Doubt | 
 /** Counts the watchers, and those with events, unless an earlier epoch has done so. */
 function countWatchers(replay: Replay): void {
   const { history } = replay;
-  for (const own of groupBy(history.sessions, ({ watcher }) => watcher).values()) {
+  for (const own of Map.groupBy(history.sessions, ({ watcher }) => watcher).values()) {
     const { past, opened, notices } = own[0] as Session;
     const row = own.find(({ events }) => events.length > 0)?.events[0];
     const event = row === undefined ? undefined : history.eventIndex(row);

@@ -1,6 +1,5 @@
 /** Tells which of the leases that a restore's source listed must be in the restored cluster. */
 
-import { groupBy } from "../../../base/group-by.ts";
 import type { LeaseRecord } from "../../model/history.ts";
 import type { RestoredMetadata } from "../../model/restore.ts";
 
@@ -13,7 +12,7 @@ export function survivingLeases(
   records: readonly LeaseRecord[],
   restoredNs: number,
 ): RestoredMetadata["leases"] {
-  const byLease = groupBy(records, ({ lease }) => unpadded(lease));
+  const byLease = Map.groupBy(records, ({ lease }) => unpadded(lease));
   const mayRevoke = ({ action, outcome, startNs }: LeaseRecord): boolean =>
     action === "revoke" && outcome.kind !== "failed" && startNs <= savedNs;
   // A later renewal may be missing from the saved state, which can hold a checkpoint of the remaining TTL.

@@ -10,7 +10,7 @@ const PIECES_BYTES = [1024 * 1024, 4096, 1] as const;
  */
 export async function fillUp(write: (zeros: Uint8Array) => Promise<number>): Promise<number> {
   let bytes = 0;
-  for (let size = 0; size < PIECES_BYTES.length; ) {
+  for (let size = 0; size < PIECES_BYTES.length;) {
     const zeros = new Uint8Array(PIECES_BYTES[size] as number);
     // Limit the small writes to the size of one larger write. If that many fit, space has been freed meanwhile.
     let left = size === 0 ? Number.POSITIVE_INFINITY : (PIECES_BYTES[size - 1] as number) / zeros.length;

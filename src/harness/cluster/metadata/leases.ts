@@ -1,6 +1,5 @@
 /** Tells from the load's lease requests which leases the members must list, and which they must not. */
 
-import { groupBy } from "../../../base/group-by.ts";
 import type { LeaseRecord } from "../../model/history.ts";
 import { ABSENT, type Expected, PRESENT } from "../../model/metadata.ts";
 import { leaseEntry } from "./entries.ts";
@@ -15,7 +14,7 @@ export function expectedLeases(records: readonly LeaseRecord[], startNs: number,
   );
   const isAcknowledged = (record: LeaseRecord): boolean => record.outcome.kind === "ok" && record.endNs < startNs;
   const expected = new Map<string, Expected>();
-  for (const [entry, own] of groupBy(changes, ({ lease }) => leaseEntry(lease))) {
+  for (const [entry, own] of Map.groupBy(changes, ({ lease }) => leaseEntry(lease))) {
     const [grant, regrant] = own.filter(({ action }) => action === "grant");
     if (regrant !== undefined) continue;
     const revocations = own.filter(({ action }) => action === "revoke");

@@ -3,7 +3,6 @@
  * contain these classes, so they must not depend on what shifts between builds: a step's index, a revision or an ID.
  */
 import { createHash } from "node:crypto";
-import { groupBy } from "../../../base/group-by.ts";
 import { siteOf } from "../../model/failure.ts";
 import { clip } from "../../model/format.ts";
 import { redact } from "../../secrets/known.ts";
@@ -76,7 +75,7 @@ export function classesOf(
   variations: ReadonlySet<Variation>,
 ): readonly string[] {
   const ordered = occurrences.toSorted((a, b) => (orderOf(a) < orderOf(b) ? -1 : 1));
-  const byRequest = [...groupBy(ordered, ({ request }) => request).values()];
+  const byRequest = [...Map.groupBy(ordered, ({ request }) => request).values()];
   const classOf = (covered: readonly Occurrence[]): string => {
     const first = covered[0] as Occurrence;
     const requests = [...new Set(covered.map(({ request }) => request))];

@@ -1,6 +1,5 @@
 /** What the differential test contributes to the outcome. */
 
-import { groupBy } from "../../../base/group-by.ts";
 import { siteOf } from "../../model/failure.ts";
 import { clip, formatCount, plural } from "../../model/format.ts";
 import { about, type Evidence, withDetails } from "../../model/outcome.ts";
@@ -40,7 +39,7 @@ export function changesOf({ differences }: DifferentialResult): readonly BuildDi
 /** For each site of a crash, the calls that it has interrupted. */
 function crashesOf({ differences }: DifferentialResult): readonly (readonly BuildDifference[])[] {
   const crashes = differences.filter(({ crash }) => crash !== undefined);
-  return [...groupBy(crashes, ({ actual }) => siteOf(actual)).values()];
+  return [...Map.groupBy(crashes, ({ actual }) => siteOf(actual)).values()];
 }
 
 export function changeText({ rule, previous, actual, replays }: ChangedField): string {

@@ -1,6 +1,5 @@
 /** Collects the changes of all scenarios by their kind. Those of a confirmed kind are one difference. */
 import { getOrAdd } from "../../../base/get-or-add.ts";
-import { groupBy } from "../../../base/group-by.ts";
 import { kindOf, type Occurrence, occurrenceOf, topicOf, type Variation } from "./classes.ts";
 import type { Change } from "./compare.ts";
 import type { Scenario } from "./step.ts";
@@ -51,7 +50,7 @@ export class Findings {
   /** The shortest first. */
   confirmed(): readonly Finding[] {
     const confirmed = [...this.#byKind.values()].filter(({ isConfirmed }) => isConfirmed);
-    return [...groupBy(confirmed, ({ kind, change }) => (change.crash ? kind : topicOf(change)))]
+    return [...Map.groupBy(confirmed, ({ kind, change }) => (change.crash ? kind : topicOf(change)))]
       .flatMap(([topic, alike]) => (alike.length > KINDS_MAX ? merged(topic, alike) : alike))
       .sort((a, b) => a.change.at - b.change.at);
   }

@@ -2,7 +2,6 @@
  * Finds the differences between two builds. A crash of the new build counts at once, and any other change if its
  * replays confirm it (trial.ts).
  */
-import { groupBy } from "../../../base/group-by.ts";
 import { StatusCode } from "../../../grpc/status.ts";
 import { UNSUPPORTED_TEXT } from "../../model/etcd-errors.ts";
 import { siteOf } from "../../model/failure.ts";
@@ -145,7 +144,7 @@ export class DifferenceSearch {
   async shrink(finding: Finding, pass: ShrinkPass, mayContinue: () => boolean): Promise<void> {
     const kind = kindOf(finding.change);
     const candidates = pass(finding.scenario);
-    for (let next = candidates.next(); !next.done && mayContinue() && !this.#isStopped(); ) {
+    for (let next = candidates.next(); !next.done && mayContinue() && !this.#isStopped();) {
       const scenario = next.value;
       const [previous, actual] = await this.#playBoth(scenario, this.#tolerance.skips);
       // An interrupted candidate looks like a hang or a failed start, and must not replace a real example of either.
@@ -206,7 +205,8 @@ export class DifferenceSearch {
     changes: readonly Change[],
     trials: Map<Finding, Trial>,
   ): Promise<boolean> {
-    const recorded = (found: readonly Change[]) => groupBy(found, (change) => this.findings.record(scenario, change));
+    const recorded = (found: readonly Change[]) =>
+      Map.groupBy(found, (change) => this.findings.record(scenario, change));
     // After a stop, record nothing: an interrupted scenario looks like a hang.
     if (this.#isStopped()) return changes.length === 0;
     const open = new Map([...recorded(changes)].filter(([{ isConfirmed }]) => !isConfirmed));

@@ -32,9 +32,9 @@ function* withoutReads(scenario: Scenario): Shrinking {
 /** Removes ever smaller runs of steps (delta debugging). The last step has the difference, and is kept. */
 function* withoutSteps(scenario: Scenario): Shrinking {
   let current = scenario.steps;
-  for (let size = current.length; size > 1; ) {
+  for (let size = current.length; size > 1;) {
     size = Math.ceil(Math.min(size, current.length) / 2);
-    for (let start = 0; start < current.length - 1; ) {
+    for (let start = 0; start < current.length - 1;) {
       const steps = current.toSpliced(start, Math.min(size, current.length - 1 - start));
       const shorter = yield { ...scenario, steps };
       if (shorter === null) start += size;
@@ -45,7 +45,7 @@ function* withoutSteps(scenario: Scenario): Shrinking {
 
 function* withSimplerRequests(scenario: Scenario): Shrinking {
   let current = scenario.steps;
-  for (let at = current.length - 1; at >= 0; ) {
+  for (let at = current.length - 1; at >= 0;) {
     let simpler: readonly Step[] | null = null;
     for (const step of simplerSteps(current[at])) {
       simpler = yield { ...scenario, steps: current.with(at, step) };

@@ -66,7 +66,7 @@ export class OpenCall<Response = unknown> {
   /** Waits for something that may not happen, for as long as `amount` grows. */
   async untilQuiet(isDone: () => boolean, amount: () => number = () => this.responses.length): Promise<void> {
     const deadlineMs = performance.now() + this.#context.timeoutMs;
-    for (let quiet = 0; quiet < POLL_DELAYS_MS.length && !this.hasEnded && !isDone(); ) {
+    for (let quiet = 0; quiet < POLL_DELAYS_MS.length && !this.hasEnded && !isDone();) {
       if (performance.now() > deadlineMs) throw new NoResponse("the stream does not stop sending");
       const before = amount();
       await this.#context.ping();
@@ -144,7 +144,7 @@ export async function readWatch(open: OpenCall<WatchResponse>, isEager: boolean,
     return responses.some(isProgress);
   };
   const batches = (): number => responses.filter(({ events }) => events.length > 0).length;
-  for (let silences = 0; silences < (isEager || isAhead ? 1 : SILENCES_MAX); ) {
+  for (let silences = 0; silences < (isEager || isAhead ? 1 : SILENCES_MAX);) {
     await open.untilQuiet(hasCaughtUp, batches);
     if (open.hasEnded || hasCaughtUp()) break;
     // The server may be preparing a large batch. It confirms another watcher only after it has sent that.

@@ -83,7 +83,7 @@ export const CONSISTENCY_ROWS: readonly Row[] = [
   row("consistency.reads", "A read through any endpoint sees every acknowledged write", KUBERNETES, async (t) => {
     const budget = new LoadBudget(t);
     const client = async (index: number): Promise<void> => {
-      for (let kv = await create(t, `${index}`); budget.take(); ) {
+      for (let kv = await create(t, `${index}`); budget.take();) {
         kv = await advance(t, kv, index);
         const expected = { header: { revision: atLeast(kv.modRevision) }, kvs: [kv] };
         await t.call(KV.Range, { key: kv.key }, expected, { via: index + budget.steps });
@@ -144,7 +144,7 @@ export const CONSISTENCY_ROWS: readonly Row[] = [
     async (t) => {
       const [constant, budget] = [await create(t, "constant"), new LoadBudget(t)];
       const client = async (via: number): Promise<void> => {
-        for (let kv = await create(t, `${via}`); budget.take(); ) {
+        for (let kv = await create(t, `${via}`); budget.take();) {
           kv = await advance(t, kv, via + 1);
           const { key } = kv;
           const seen = await t.call(KV.Range, { key, keysOnly: true }, null, { via });

@@ -143,7 +143,7 @@ export const LEASE_ROWS: readonly Row[] = [
   row("lease.renewal", "A lease that is kept alive outlasts its TTL", { slow: true }, async (t) => {
     const { kv, id, ttlMs, grantedAtMs } = await shortLived(t);
     const stream = new Stream(t, Lease.LeaseKeepAlive, { id });
-    for (let [sentAtMs, aliveUntilMs] = [grantedAtMs, grantedAtMs + ttlMs]; ; ) {
+    for (let [sentAtMs, aliveUntilMs] = [grantedAtMs, grantedAtMs + ttlMs]; ;) {
       const response = await stream.next();
       if (performance.now() > aliveUntilMs - EARLY_MS) throw new RowEnded("no-response", "a renewal took too long");
       stream.check({ id, ttl: ttlMs / 1000 }, response);

@@ -102,7 +102,7 @@ async function fill(
   let checkedMs = startMs;
   let sentMs = startMs;
   let members = await rotation.serving();
-  for (let puts = 0; !interrupted.aborted; ) {
+  for (let puts = 0; !interrupted.aborted;) {
     const nowMs = performance.now();
     if (nowMs - checkedMs >= ALARM_CHECK_EVERY_MS) {
       members = await rotation.serving();

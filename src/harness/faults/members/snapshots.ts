@@ -66,7 +66,7 @@ class LogTail {
     const lines: string[] = [];
     // The log of a long run shrinks when it is trimmed.
     this.#position = Math.min(this.#position, fstatSync(this.#file).size);
-    for (let read = CHUNK_BYTES; read === CHUNK_BYTES; ) {
+    for (let read = CHUNK_BYTES; read === CHUNK_BYTES;) {
       read = readSync(this.#file, this.#chunk, 0, CHUNK_BYTES, this.#position);
       this.#position += read;
       const [first = "", ...others] = this.#chunk.toString("latin1", 0, read).split("\n");

@@ -1,6 +1,5 @@
 /** Maps the traffic between two parties to the proxies and streams that carry it. */
 
-import { groupBy } from "../../../base/group-by.ts";
 import { allMemberNames, type LaunchedCluster } from "../../cluster/cluster.ts";
 import { clientProxy, peerProxy } from "../../cluster/proxies.ts";
 import { CLIENTS, type LinkFault } from "../../model/consequence.ts";
@@ -54,7 +53,7 @@ export function endsText(links: readonly DirectedLink[]): string {
 
 /** Groups directed pairs by their first end. */
 export function receiversOf(pairs: readonly (readonly [string, string])[]): LinkFault["receivers"] {
-  const bySender = [...groupBy(pairs, ([sender]) => sender)];
+  const bySender = [...Map.groupBy(pairs, ([sender]) => sender)];
   return Object.fromEntries(bySender.map(([sender, own]) => [sender, [...new Set(own.map(([, to]) => to))]]));
 }
 

@@ -62,7 +62,7 @@ export class Merger {
   /** Records what the workers have published, as far as the ids have no gap. */
   merge(): void {
     for (const { ring } of this.#sources) ring.refresh();
-    for (let hasMoved = true; hasMoved; ) {
+    for (let hasMoved = true; hasMoved;) {
       hasMoved = false;
       for (const source of this.#sources) if (this.#read(source)) hasMoved = true;
     }

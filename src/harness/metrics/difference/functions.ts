@@ -1,5 +1,4 @@
 /** Recognizes a function in the profiles of two builds, whose paths, lines and generated names differ. */
-import { groupBy } from "../../../base/group-by.ts";
 import { clip } from "../../model/format.ts";
 import type { Frame } from "../../model/profile.ts";
 
@@ -51,8 +50,8 @@ export function matchFunctions(inA: Iterable<Frame>, inB: Iterable<Frame>): Read
     [...frames].map((frame) => ({ frame, side, described: functionOf(frame) }));
   const all = [...describe(inB, "b"), ...describe(inA, "a")];
   const matches = new Map<Frame, ProfiledFunction>();
-  for (const namesakes of groupBy(all, ({ described }) => described.name).values()) {
-    const modules = [...groupBy(namesakes, ({ described }) => described.module).values()];
+  for (const namesakes of Map.groupBy(all, ({ described }) => described.name).values()) {
+    const modules = [...Map.groupBy(namesakes, ({ described }) => described.module).values()];
     const added = modules.filter((frames) => frames.every(({ side }) => side === "b"));
     const removed = modules.filter((frames) => frames.every(({ side }) => side === "a"));
     const hasMoved = added.length === 1 && removed.length === 1;

@@ -1,7 +1,6 @@
 /** The series of a suite's paired changes. Both builds share a host, so one series spans all kinds of host. */
 
 import { getOrAdd } from "../../../base/get-or-add.ts";
-import { groupBy } from "../../../base/group-by.ts";
 import { seriesOriginOf } from "../../model/build.ts";
 import type { Acceptance, EntryComparison, PairedChange, SuiteRun } from "../../model/suite-run.ts";
 import { BaselineTracker, type ConfirmedRegression } from "./baseline.ts";
@@ -35,7 +34,7 @@ export function measuredChanges(comparison: EntryComparison, costs: readonly str
     ({ metric }) => comparison.costs === undefined || costs.includes(metric),
   );
   const measured = changes.filter(({ pairs, change }) => pairs > 0 && change > -1);
-  return [...groupBy(measured, ({ metric }) => metric)].map(([metric, same]) => {
+  return [...Map.groupBy(measured, ({ metric }) => metric)].map(([metric, same]) => {
     const tightest = same.reduce((a, b) => (Math.abs(b.limit.share) < Math.abs(a.limit.share) ? b : a));
     const failed = [tightest, ...same].find(({ status }) => status === "FAIL");
     return { ...(failed ?? tightest), metric, limit: tightest.limit };

@@ -3,7 +3,6 @@
  * renamed if its name has gone, and one other name has appeared with the fingerprint of its plan.
  */
 import { getOrAdd } from "../../../base/get-or-add.ts";
-import { groupBy } from "../../../base/group-by.ts";
 import type { Acceptance, SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 
 /** The fields of an entry by which a rename is recognized. */
@@ -49,7 +48,7 @@ export class Renames {
       const isWhole = (roster.shard?.of ?? 1) === 1 || position === rosters.length - 1;
       // A self-check has no series, and may share its name with an entry.
       const tested = roster.runs.filter(({ part }) => part !== "mustFail");
-      const listed = groupBy(tested, ({ plan }) => plan);
+      const listed = Map.groupBy(tested, ({ plan }) => plan);
       if (isWhole) this.#follow(roster, listed, lineages);
       for (const [name, entries] of listed) {
         const lineage = lineages.get(name) ?? beginLineage(name, roster, lineages);

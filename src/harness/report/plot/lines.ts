@@ -1,5 +1,4 @@
 /** Draws a line plot. */
-import { groupBy } from "../../../base/group-by.ts";
 import { partitionPoint } from "../../../base/partition-point.ts";
 import { type Html, html } from "../document/html.ts";
 import {
@@ -94,7 +93,7 @@ function bandOf(
   };
   const kindOf = ({ low, high }: IntervalSpan): string => (low === null || high === null ? "unbounded" : "interval");
   const inView = spans.filter((span) => overlaps(span, view));
-  return [...groupBy(inView, kindOf)].map(
+  return [...Map.groupBy(inView, kindOf)].map(
     ([kind, same]) => html`<path class="${kind}" fill="${colour}" d="${same.map(boxOf).join("")}"/>`,
   );
 }

@@ -1,6 +1,5 @@
 /** Shows a run's applications, and its plugins' history entries: lanes for the timeline, and the output as a table. */
 
-import { groupBy } from "../../../base/group-by.ts";
 import { exitText } from "../../apps/checks/kind.ts";
 import { isLoss } from "../../apps/metrics/claims.ts";
 import { holdsOf, pausesOf } from "../../apps/metrics/holds.ts";
@@ -95,10 +94,10 @@ export function applicationLanes(
   durationNs: number,
   summaries: readonly AppSummary[] = [],
 ): LaneSet {
-  const lanes = [...groupBy(records, ({ app }) => app)].flatMap(([app, own]) => {
+  const lanes = [...Map.groupBy(records, ({ app }) => app)].flatMap(([app, own]) => {
     const changes = new Marks(durationNs, KEY_CHANGE);
     for (const change of recordsOfKind(own, "key")) changes.add(change.atNs, recordText(change));
-    const instances = [...groupBy(own, (record) => ("instance" in record ? record.instance : null))]
+    const instances = [...Map.groupBy(own, (record) => ("instance" in record ? record.instance : null))]
       .flatMap(([label, all]) =>
         label === null ? [] : instanceLane(label, [...all, ...recordsOfKind(own, "ended")], durationNs),
       )

@@ -2,7 +2,6 @@
  * Summarizes a run folder as plain text for `faultline pack`, so that a failure can be understood without the folder.
  */
 
-import { groupBy } from "../../../base/group-by.ts";
 import type { AppRecord } from "../../apps/model/checks.ts";
 import { stepOf } from "../../checks/steps.ts";
 import { divergenceLines, divergenceTitle, showedNs } from "../../model/divergence.ts";
@@ -182,7 +181,7 @@ function missedText({ threshold, time: { spans }, atNs }: MissedInterval): strin
 /** What the instances of an application printed in the interval of the first threshold that it has missed. */
 function outputOf(records: readonly AppRecord[], missed: readonly MissedInterval[]): PackEvidence["logs"] {
   const lines = records.filter((record) => "text" in record);
-  const excerpts = [...groupBy(lines, ({ instance }) => instance)].flatMap(([instance, own]) => {
+  const excerpts = [...Map.groupBy(lines, ({ instance }) => instance)].flatMap(([instance, own]) => {
     const interval = missed.find(({ threshold }) => splitMetricName(threshold.figure)?.what === own[0]?.app);
     if (interval === undefined) return [];
     const inside = own.filter(({ atNs }) => isInInterval(atNs, interval));

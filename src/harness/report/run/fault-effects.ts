@@ -1,5 +1,4 @@
 /** The report's table of faults and their measured effects. */
-import { groupBy } from "../../../base/group-by.ts";
 import { mean } from "../../../base/sum.ts";
 import { NEW_LEADER_METRIC, newLeaderAfterNs } from "../../model/election-cause.ts";
 import type { FaultMetric, RunEvent } from "../../model/events.ts";
@@ -17,7 +16,7 @@ const OUTAGE_METRIC = "longest without a write";
 
 /** The table of faults and their measured effects, or null if the run had no fault. */
 export function faultEffects({ events, samples }: StoredRun): Html | null {
-  const faults = [...groupBy(faultSpans(events), ({ name }) => name).values()];
+  const faults = [...Map.groupBy(faultSpans(events), ({ name }) => name).values()];
   if (faults.length === 0) return null;
   const rows = faults.slice(0, SHOWN_MAX).map((spans) => {
     const first = spans[0] as FaultSpan;
@@ -49,7 +48,7 @@ function effect(fault: string, events: readonly RunEvent[], outage: Outage | nul
   const elected = (): boolean => isRepeated || newLeaderAfterNs(fault, events) !== null;
   // The outage that was polled during the run is less exact, and would be a second value for the same quantity.
   const measured = own.flatMap((event) => (event.kind === "fault-measured" ? event.figures : []));
-  const metrics = [...groupBy(measured, ({ name }) => name).values()]
+  const metrics = [...Map.groupBy(measured, ({ name }) => name).values()]
     .map((same) => same.reduce((largest, metric) => (metric.value > largest.value ? metric : largest)))
     .filter(({ name }) => name !== NEW_LEADER_METRIC || elected())
     .map((one) => (outage !== null && one.name === OUTAGE_METRIC ? outageMetric(outage) : one));

@@ -1,5 +1,4 @@
 /** The report's table of how fast each member, and faultline itself, grew. */
-import { groupBy } from "../../../base/group-by.ts";
 import { formatCount } from "../../model/format.ts";
 import type { Growth } from "../../model/growth.ts";
 import { WHOLE_RUN } from "../../model/metric.ts";
@@ -11,7 +10,7 @@ import { growthTexts } from "../text/growth.ts";
 /** Null if the run was too short for any growth. */
 export function growthSection({ growth }: Samples): Html | null {
   if (growth === undefined) return null;
-  const rows = [...groupBy(growth, metricNameOf)].flatMap(([name, fits]) => [
+  const rows = [...Map.groupBy(growth, metricNameOf)].flatMap(([name, fits]) => [
     { heading: html`<code>${name}</code>` },
     ...fits.map(growthRow),
   ]);

@@ -1,5 +1,4 @@
 /** The report's table of round-trip times around latency and bandwidth faults. */
-import { groupBy } from "../../../base/group-by.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { formatDuration } from "../../model/format.ts";
 import { type Html, html } from "../document/html.ts";
@@ -11,7 +10,7 @@ const WHEN = ["before", "during", "after"] as const;
 /** The table of round-trip times around the first occurrence of each fault, or null if no fault measured any. */
 export function roundTrips(events: readonly RunEvent[]): Html | null {
   const trips = events.filter((event) => event.kind === "round-trips");
-  const injections = groupBy(
+  const injections = Map.groupBy(
     events.filter((event) => event.kind === "fault-injected"),
     ({ fault }) => fault,
   );

@@ -1,6 +1,5 @@
 /** A suite run's metrics beside their baselines, as a table for the terminal, Markdown and the trend dashboard. */
 
-import { groupBy } from "../../../base/group-by.ts";
 import { DETECTION_RUNS } from "../../metrics/trends/baseline.ts";
 import { type SeriesStanding, seriesSubject, standingsOf } from "../../metrics/trends/standing.ts";
 import { floorOf } from "../../metrics/trends/trends.ts";
@@ -42,7 +41,7 @@ export function baselineRows(
   standings: readonly SeriesStanding[],
   nameOf: typeof seriesSubject = seriesSubject,
 ): readonly BaselineRow[] {
-  return [...groupBy(standings, ({ series }) => `${series.plan} ${series.metric}`).values()]
+  return [...Map.groupBy(standings, ({ series }) => `${series.plan} ${series.metric}`).values()]
     .flat()
     .map((standing) => rowOf(standing, nameOf(standing.series)));
 }

@@ -1,5 +1,4 @@
 /** Puts all caveats of a result on one line, and lists their details. */
-import { groupBy } from "../../../base/group-by.ts";
 import { type Caveat, caveatNameOf, caveatOf, cpuLimitCaveat } from "../../model/caveats.ts";
 import { decideOutcome, type Evidence, leadingReason } from "../../model/outcome.ts";
 import { qualifiedText, qualifierText } from "../../model/qualifier-texts.ts";
@@ -16,7 +15,7 @@ export function caveatLine(caveats: readonly Caveat[]): string | null {
   // Under a CPU limit, the run's use of all cores is the same cause in vaguer words.
   const isLimited = caveats.some(({ name }) => name === "cpu-limit");
   const shown = caveats.filter(({ name }) => !isLimited || name !== "all-cores");
-  const sentences = [...groupBy(shown, ({ effect }) => effect)].map(([effect, alike]) => {
+  const sentences = [...Map.groupBy(shown, ({ effect }) => effect)].map(([effect, alike]) => {
     const causes = new Set(alike.flatMap(({ cause }) => cause ?? []));
     return causes.size === 0 ? `${effect}.` : `${effect}, because ${LIST.format(causes)}.`;
   });
@@ -35,7 +34,7 @@ interface QualifiedValue {
 /** A caveat for each distinct qualifier, which names the values that have it. */
 export function valueCaveats(values: readonly QualifiedValue[]): readonly Caveat[] {
   const uses = values.flatMap(({ name, qualifiers = [] }) => qualifiers.map((qualifier) => ({ name, qualifier })));
-  return [...groupBy(uses, ({ qualifier }) => qualifierText(qualifier))].flatMap(([text, alike]) => {
+  return [...Map.groupBy(uses, ({ qualifier }) => qualifierText(qualifier))].flatMap(([text, alike]) => {
     const detail = `${[...new Set(alike.map(({ name }) => name))].join(", ")}: ${text}.`;
     const first = alike[0]?.qualifier;
     if (first?.kind === "cpu-limit") return [cpuLimitCaveat(first.cores, detail, first.isHidden)];

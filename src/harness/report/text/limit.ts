@@ -1,6 +1,5 @@
 /** Says what limited a run's latencies and rates, if it was not the store. */
 
-import { groupBy } from "../../../base/group-by.ts";
 import { sum } from "../../../base/sum.ts";
 import { lengthOf } from "../../metrics/intervals.ts";
 import { saturationsOf, stallsWithin, usedAllCores, wasLimitedByHost, wasSaturated } from "../../metrics/limits.ts";
@@ -55,7 +54,7 @@ export function limitCaveats(limits: readonly Limit[]): readonly Caveat[] {
 
 /** The caveats of a series, given the limits of each of its runs. */
 export function seriesCaveats(runs: readonly (readonly Limit[])[]): readonly Caveat[] {
-  return [...groupBy(runs.flat(), ({ name }) => name)].flatMap(([name, alike]) => {
+  return [...Map.groupBy(runs.flat(), ({ name }) => name)].flatMap(([name, alike]) => {
     const detail = `Limited by ${name} in ${formatCount(alike.length)} of ${plural(runs.length, "run")}.`;
     const caveats = alike.flatMap((limit) => caveatsOf(limit, detail));
     return [...new Map(caveats.map((caveat) => [caveat.cause, caveat])).values()];

@@ -1,6 +1,5 @@
 /** Describes a regression against the previous build, and how to find or to accept it. */
 
-import { groupBy } from "../../../base/group-by.ts";
 import { shellWord } from "../../../base/shell-word.ts";
 import type { LimitPoint, OpenLimit } from "../../metrics/trends/open-limits.ts";
 import { buildText, isSameSource } from "../../model/build.ts";
@@ -45,7 +44,7 @@ export function openLimitHeadline({ run, lastBad }: OpenLimit): string {
  */
 export function openLimitSteps(open: readonly OpenLimit[], lead?: OpenLimit): readonly NextStep[] {
   const ordered = open.toSorted((a, b) => Number(b === lead) - Number(a === lead));
-  return [...groupBy(ordered, ({ run }) => runSubject(run)).values()].flatMap((ofEntry) => {
+  return [...Map.groupBy(ordered, ({ run }) => runSubject(run)).values()].flatMap((ofEntry) => {
     const first = ofEntry[0] as OpenLimit;
     const { run, lastBad } = first;
     const search = searchStep(first);

@@ -1,5 +1,4 @@
 /** Says a warning once, however many runs of a series had it. */
-import { groupBy } from "../../../base/group-by.ts";
 import { type Evidence, isFailure, withSuffix } from "../../model/outcome.ts";
 import { isActionable } from "./warnings.ts";
 
@@ -11,7 +10,7 @@ const VALUE = /(?<![\w.@-])\d+(?:[.,]\d+)*(?: [mµ]?s\b)?/g;
  * of them, with the number of the others.
  */
 export function distinctWarnings(evidence: readonly Evidence[]): readonly Evidence[] {
-  return [...groupBy(evidence.filter(isActionable), topicOf).values()].flatMap((alike) => {
+  return [...Map.groupBy(evidence.filter(isActionable), topicOf).values()].flatMap((alike) => {
     const others = new Set(alike.map(({ subject }) => subject)).size - 1;
     const distinct = [...new Map(alike.map((warning) => [warning.summary, warning])).values()];
     const [first] = distinct;

@@ -1,5 +1,4 @@
 /** What the runs of a hunt exercised, out of everything that the registered kinds declare. */
-import { groupBy } from "../../../base/group-by.ts";
 import { accountNameOf } from "../../model/account.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { OPERATION_CLASSES } from "../../model/operations.ts";
@@ -42,7 +41,7 @@ export function coverageOfRun({ plan, events, verdict, samples }: RunRecords, re
   const effective = effectiveFaults(events);
   const served = (samples.account ?? []).filter(({ outcomes }) => outcomes.ok > 0).map(({ workload }) => workload);
   const succeeded = (samples.total?.classes ?? []).filter(({ ok }) => ok > 0).map((summary) => summary.class);
-  const faults = [...groupBy(disturbances(plan, registry), ({ fault }) => fault.kind)];
+  const faults = [...Map.groupBy(disturbances(plan, registry), ({ fault }) => fault.kind)];
   const workloads = registry.workloads.filter((kind) => settingsOf(plan, kind) !== null);
   const operations = OPERATION_CLASSES.filter((name) => plan.phases.some(({ mix }) => (mix[name] ?? 0) > 0));
   return [
@@ -75,7 +74,9 @@ function effectiveFaults(events: readonly RunEvent[]): ReadonlySet<string> {
 
 /** Adds up the rows of each kind, so that the result does not grow with the number of runs. */
 export function mergeCoverage(rows: readonly Coverage[]): readonly Coverage[] {
-  return [...groupBy(rows, ({ area, name }) => `${area} ${name}`).values()].map((ofKind) => ofKind.reduce(addCoverage));
+  return [...Map.groupBy(rows, ({ area, name }) => `${area} ${name}`).values()].map((ofKind) =>
+    ofKind.reduce(addCoverage),
+  );
 }
 
 function addCoverage(a: Coverage, b: Coverage): Coverage {

@@ -1,7 +1,6 @@
 /** The checker's archive on disk: one file of JSON lines for each partition, to which epochs only append. */
 import { appendFileSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { groupBy } from "../../../base/group-by.ts";
 import type { Archive, ArchiveEntry } from "../../checks/epochs/archive.ts";
 import { readRecord } from "../../history/records.ts";
 import { findConfined } from "../../stored/confined-path.ts";
@@ -18,7 +17,7 @@ export class ArchiveFiles implements Archive {
   /** Throws system errors. */
   add(entries: readonly ArchiveEntry[]): void {
     if (entries.length > 0) mkdirSync(this.#folder, { recursive: true });
-    for (const [partition, own] of groupBy(entries, (entry) => entry.partition))
+    for (const [partition, own] of Map.groupBy(entries, (entry) => entry.partition))
       appendFileSync(join(this.#folder, fileOf(partition)), own.map((entry) => `${JSON.stringify(entry)}\n`).join(""));
   }
 

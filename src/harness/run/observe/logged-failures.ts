@@ -212,7 +212,7 @@ class FollowedLog {
   }
 
   unreadBytes(): number {
-    const size = statSync(this.#file, { throwIfNoEntry: this.isExpected })?.size ?? 0;
+    const size = Number(statSync(this.#file, { throwIfNoEntry: this.isExpected })?.size ?? 0);
     // A script that redirects to /dev/stderr truncates its own log.
     if (size < this.#position) {
       this.#position = 0;

@@ -3,7 +3,6 @@
  * checks.
  */
 
-import { groupBy } from "../../../base/group-by.ts";
 import { mostFrequent } from "../../../base/most-frequent.ts";
 import type { Prng } from "../../../base/prng.ts";
 import { ProgressDeadline } from "../../../base/progress-deadline.ts";
@@ -172,7 +171,7 @@ class ProbeErrors {
     const lasting = this.#errors.filter(({ member, requests }) => unserved[member] === requests);
     const frequentReason = mostFrequent(lasting.map(({ error }) => error.message));
     if (frequentReason === undefined) return {};
-    const wasRefused = [...groupBy(lasting, ({ member }) => member).values()].some(
+    const wasRefused = [...Map.groupBy(lasting, ({ member }) => member).values()].some(
       (own) => own.filter(({ error }) => isRefusedCall(error)).length > own.length / 2,
     );
     return { frequentReason, wasRefused };

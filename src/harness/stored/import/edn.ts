@@ -69,7 +69,7 @@ export class EdnReader implements LineParser {
   }
 
   line(text: string, number: number): void {
-    for (let at = 0; at < text.length; ) at = this.advance(text, at, number);
+    for (let at = 0; at < text.length;) at = this.advance(text, at, number);
     if (this.#string !== null) this.#string.raw += "\n";
     this.#count(1);
   }
@@ -169,7 +169,7 @@ export class EdnReader implements LineParser {
 export function firstForm(text: string): Edn | undefined {
   const forms: Edn[] = [];
   const reader = new EdnReader((form) => forms.push(form), false);
-  for (let at = 0; at < text.length && forms.length === 0; ) at = reader.advance(text, at, 0);
+  for (let at = 0; at < text.length && forms.length === 0;) at = reader.advance(text, at, 0);
   return forms[0];
 }
 

@@ -69,7 +69,7 @@ export async function openSource(file: string, format: HistoryFormat | undefined
   const head: Uint8Array[] = [];
   const errors: unknown[] = [];
   try {
-    for (let length = 0; length < HEAD_BYTES; ) {
+    for (let length = 0; length < HEAD_BYTES;) {
       const piece = await rest.next();
       if (piece.done === true) break;
       head.push(piece.value);

@@ -1,5 +1,4 @@
 /** Gives the samples of any release a timeline. */
-import { groupBy } from "../../../base/group-by.ts";
 import { sum } from "../../../base/sum.ts";
 import { timedPhases } from "../../metrics/intervals.ts";
 import type { Samples, TimeBucket } from "../../model/samples.ts";
@@ -26,7 +25,7 @@ export function timelinesOf({
 }
 
 function bucketsOf({ series, windows, bucketNs }: Samples): readonly TimeBucket[] {
-  return [...groupBy(series, ({ atNs }) => atNs)].map(([startNs, points]) => ({
+  return [...Map.groupBy(series, ({ atNs }) => atNs)].map(([startNs, points]) => ({
     startNs,
     endNs: startNs + bucketNs,
     phase: "",

@@ -3,7 +3,6 @@ import { createReadStream, createWriteStream, rmSync } from "node:fs";
 import { basename, relative } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
-import { groupBy } from "../../../base/group-by.ts";
 import { leftAlone } from "../../host/owner.ts";
 import { EXIT } from "../../model/exit.ts";
 import { failureKey } from "../../model/failure.ts";
@@ -140,7 +139,7 @@ function runsIn({ folder, attempts }: SuiteJournal): readonly KeptRun[] {
     const path = attempt.folder === null ? null : findConfined(folder, attempt.folder, "folder");
     if (path === null || wasShrunk(folder, attempt)) return [];
     const files = filesIn(path);
-    const bulk = [...groupBy(files, (file) => bulkPartOf(relative(path, file)))]
+    const bulk = [...Map.groupBy(files, (file) => bulkPartOf(relative(path, file)))]
       .filter(([part]) => part !== "")
       .map(([part, own]) => ({ name: basename(part), path: requireConfined(path, part), bytes: allocatedBytes(own) }));
     return [{ path, bytes: allocatedBytes(files), kind: kindOf(attempt), bulk }];

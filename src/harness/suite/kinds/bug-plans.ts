@@ -2,7 +2,6 @@
  * The plans of Go etcd's bugs, with which a suite's search looks for old bugs that have come back. Versions are taken
  * from the finished runs, so that no program is run to find them, and a resumed suite run or a pod decides alike.
  */
-import { groupBy } from "../../../base/group-by.ts";
 import { namedPrng } from "../../../base/named-prng.ts";
 import { failureKey } from "../../model/failure.ts";
 import { NEWEST_ETCD } from "../../model/newest-etcd.ts";
@@ -52,7 +51,7 @@ export function bugPlanName(plan: string): string {
 /** The suite with its bug plans in the order of the seed. Each shard starts at another point of that order. */
 export function withBugPlansShuffled(suite: Suite, seed: number, { index, of }: Shard): Suite {
   const rankOf = (name: string): number => namedPrng(seed, `order of ${name}`).float();
-  const shuffled = [...groupBy(suite.entries.filter(isBugPlan), ({ name }) => name)]
+  const shuffled = [...Map.groupBy(suite.entries.filter(isBugPlan), ({ name }) => name)]
     .sort(([a], [b]) => rankOf(a) - rankOf(b))
     .map(([, onTargets]) => onTargets);
   const start = Math.floor((shuffled.length * (index - 1)) / of);
@@ -73,7 +72,7 @@ export function leftOutBugPlans(suite: Suite): readonly LeftOutPlan[] {
 
 /** One warning for each target, with the reasons as its details. */
 export function leftOutBugEvidence(plans: readonly LeftOutPlan[]): readonly Evidence[] {
-  return [...groupBy(plans, ({ target }) => target)].map(([target, own]) => ({
+  return [...Map.groupBy(plans, ({ target }) => target)].map(([target, own]) => ({
     subject: LEFT_OUT_BUGS_SUBJECT,
     kind: "warning",
     summary: `these plans of old bugs are left out on ${target}: ${own.map(({ name }) => name).join(", ")}`,

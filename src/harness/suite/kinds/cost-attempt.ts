@@ -1,5 +1,4 @@
 /** Shortens a comparison of costs for a suite: a build that is slower in general fails hundreds of its limits. */
-import { groupBy } from "../../../base/group-by.ts";
 import type { Comparison } from "../../bench/compare/comparison.ts";
 import { caseSubject } from "../../bench/costs/problems.ts";
 import { COST_CASES, splitCostMetric } from "../../model/costs.ts";
@@ -26,7 +25,7 @@ export function briefCostAttempt(
   return {
     ...attempt,
     command: repeatingCase(attempt.command, failed),
-    evidence: [...others, ...[...groupBy(ofLimits, ({ kind }) => kind).values()].flatMap(firstCosts)],
+    evidence: [...others, ...[...Map.groupBy(ofLimits, ({ kind }) => kind).values()].flatMap(firstCosts)],
   };
 }
 

@@ -1,6 +1,5 @@
 /** Finds the narrowest `known` entries that would accept a suite's failures. */
 
-import { groupBy } from "../../../base/group-by.ts";
 import { CONFORMANCE_CHECKS, type Failure, narrowestClass } from "../../model/failure.ts";
 import { type Evidence, isFailure } from "../../model/outcome.ts";
 import type { AcceptingEntry, SuiteEntry } from "../../model/suite-run.ts";
@@ -52,7 +51,7 @@ export function acceptedByField(entries: readonly AcceptingEntry[]): Pick<SuiteE
 export function deviationSteps(runs: readonly SuiteEntry[]): readonly NextStep[] {
   const failed = runs.flatMap(({ evidence = [] }) => evidence).filter(({ kind }) => isFailure(kind));
   const declarable = failed.flatMap((evidence) => evidence.declarable ?? []);
-  return [...groupBy(declarable, ({ deviation }) => deviation)].map(([deviation, covered]) => {
+  return [...Map.groupBy(declarable, ({ deviation }) => deviation)].map(([deviation, covered]) => {
     const findings = [...new Set(covered.map(({ finding }) => finding))].join(", ");
     return {
       text: `If the store differs by design (${findings}), declare the deviation ${deviation} in its target file.`,

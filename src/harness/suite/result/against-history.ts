@@ -1,6 +1,5 @@
 /** Evidence from a suite's history: confirmed regressions, and thresholds that refer to the baseline. */
 
-import { groupBy } from "../../../base/group-by.ts";
 import { measureOf } from "../../metrics/measures.ts";
 import { BASELINE_MIN } from "../../metrics/trends/baseline.ts";
 import { type RatioRegression, ratioRegressionsOf } from "../../metrics/trends/paired-trends.ts";
@@ -227,7 +226,7 @@ function methodChangeWarnings(tracked: readonly SeriesStanding[]): readonly Evid
     const effect = isRevert ? "continues its earlier series" : "starts a new series";
     return { name: `${metric} of ${plan}`, reason: methodChangeText(metric, before, after), effect };
   });
-  return [...groupBy(changes, ({ reason, effect }) => `${reason} ${effect}`).values()].map((same) => {
+  return [...Map.groupBy(changes, ({ reason, effect }) => `${reason} ${effect}`).values()].map((same) => {
     const { name, reason, effect } = same[0] as (typeof changes)[number];
     const names = [...new Set(same.map((change) => change.name))];
     const warning = { subject: `${SERIES_OF} ${name}`, kind: "warning" } as const;

@@ -1,6 +1,5 @@
 /** If a known failure ends a run early, keeps the run KNOWN and not INCONCLUSIVE, and warns of what was not tested. */
 
-import { groupBy } from "../../../base/group-by.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { formatDuration } from "../../model/format.ts";
 import type { ComparedSection } from "../../model/metadata.ts";
@@ -19,7 +18,7 @@ type GivenUp = Extract<RunEvent, { kind: "fault-unproven" | "fault-unhealed" }>;
 export function earlyEndsOf(events: readonly RunEvent[], plan: Plan): readonly EarlyEnding[] {
   const givenUp = events.filter((event) => event.kind === "fault-unproven" || event.kind === "fault-unhealed");
   // A repeating fault's doubts are waived together, so the failure must precede the first of them.
-  const ofFaults = [...groupBy(givenUp, ({ fault }) => fault)].flatMap(([fault, [first]]) => {
+  const ofFaults = [...Map.groupBy(givenUp, ({ fault }) => fault)].flatMap(([fault, [first]]) => {
     const failure = first && whyGivenUp(first, events);
     return failure ? [{ failure, fault, untested: `the rest of the fault ${fault}` }] : [];
   });

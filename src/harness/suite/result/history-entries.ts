@@ -1,7 +1,6 @@
 /** Turns a suite run's attempts into the entries that its history records, each with its evidence. */
 
 import { assert } from "../../../base/assert.ts";
-import { groupBy } from "../../../base/group-by.ts";
 import { shellLine } from "../../../base/shell-word.ts";
 import { isReplaceable } from "../../metrics/trends/successions.ts";
 import { hashedBuildText } from "../../model/build.ts";
@@ -113,9 +112,9 @@ export function mergeSimilarEntries(lines: readonly SuiteEntry[]): readonly Suit
 function mergeRuns(runs: readonly (readonly Evidence[])[]): readonly Evidence[] {
   // One run can have several pieces with the same key, such as two unverified faults, and they all stay.
   const ranked = runs.flatMap((evidence) =>
-    [...groupBy(evidence, evidenceKey).values()].flatMap((alike) => alike.map((piece, rank) => ({ piece, rank }))),
+    [...Map.groupBy(evidence, evidenceKey).values()].flatMap((alike) => alike.map((piece, rank) => ({ piece, rank }))),
   );
-  return [...groupBy(ranked, ({ rank }) => rank).values()].flatMap((same) =>
+  return [...Map.groupBy(ranked, ({ rank }) => rank).values()].flatMap((same) =>
     mergeEvidence(same.map(({ piece }) => piece)),
   );
 }

@@ -1,7 +1,6 @@
 /** Evidence for the limits that an earlier suite run has failed, and that this one has left undecided. */
 
 import { assert } from "../../../base/assert.ts";
-import { groupBy } from "../../../base/group-by.ts";
 import { leftOutLimitsOf, type OpenLimit, openLimitsOf } from "../../metrics/trends/open-limits.ts";
 import type { SeriesRun } from "../../metrics/trends/standing.ts";
 import { splitCostMetric } from "../../model/costs.ts";
@@ -38,7 +37,9 @@ export function openLimitEvidence(
   const costs = undecided.filter(({ lastBad }) => lastBad.comparison.costs !== undefined);
   const evidence = [
     ...undecided.filter((open) => !costs.includes(open)).map(evidenceOfLimit),
-    ...[...groupBy(costs, ({ run }) => run).values()].flatMap((ofEntry) => firstCosts(ofEntry.map(evidenceOfLimit))),
+    ...[...Map.groupBy(costs, ({ run }) => run).values()].flatMap((ofEntry) =>
+      firstCosts(ofEntry.map(evidenceOfLimit)),
+    ),
   ];
   return gate.failsOnRegression ? evidence : evidence.map((one) => waive("ungated-metric", one));
 }

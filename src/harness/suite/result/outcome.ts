@@ -1,6 +1,5 @@
 /** Decides a suite run's outcome from its entries and from evidence about the whole run: shards, history, signals. */
 
-import { groupBy } from "../../../base/group-by.ts";
 import { EXIT } from "../../model/exit.ts";
 import { plural } from "../../model/format.ts";
 import {
@@ -117,7 +116,7 @@ function unfitEvidence({ runs, shard }: UndecidedSuiteRun): readonly Evidence[] 
 export function mostlySkipped(
   entries: readonly Pick<SuiteEntry, "plan" | "target" | "isUnfit">[],
 ): readonly { readonly target: string; readonly text: string }[] {
-  return [...groupBy(entries, ({ target }) => target)].flatMap(([target, own]) => {
+  return [...Map.groupBy(entries, ({ target }) => target)].flatMap(([target, own]) => {
     const total = new Set(own.map(({ plan }) => plan)).size;
     const unfit = new Set(own.filter(({ isUnfit }) => isUnfit).map(({ plan }) => plan)).size;
     const which =

@@ -8,7 +8,7 @@ const RANGE = { min: 20, max: 200_000 };
 
 function search(holds: (rate: number, step: number) => boolean, steps = 60, range: RateRange = RANGE) {
   const trials: RateTrial[] = [];
-  for (let rate = new Search(range, []).next(1000); rate !== null && trials.length < steps; ) {
+  for (let rate = new Search(range, []).next(1000); rate !== null && trials.length < steps;) {
     assert.ok(rate >= range.min && rate <= range.max);
     const held = holds(rate, trials.length);
     trials.push({ rate, verdict: held ? "held" : "missed", limiter: held ? null : "server" });

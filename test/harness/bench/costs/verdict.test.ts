@@ -26,9 +26,9 @@ test("a threefold cost passes a limit that allows it", () => {
   assert.equal(decideCost([8, 8, 8], 10), "pass");
 });
 
-test("the most pairs that a comparison runs always decide, as their majority does", () => {
+test("the most pairs that a comparison runs always decide, as their majority does", async () => {
   const length = { minLength: COST_PAIRS_MAX, maxLength: COST_PAIRS_MAX };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom(0.5, 1, 1.4, 1.6, 2, 9), length), (ratios) => {
       const isMostlyBeyond = ratios.filter((ratio) => ratio > 1.5).length > ratios.length / 2;
       assert.equal(decideCost(ratios, 1.5), isMostlyBeyond ? "fail" : "pass");

@@ -254,7 +254,7 @@ function isWatchLegal(opened: WatcherRecord, prefix: Prefix, history: SmallHisto
     }
     const isOwn = (event: EventContent): boolean =>
       record.type === "event" && isSameEvent(record, event, prefix, history);
-    for (let one = expected[delivered]; one && !isOwn(one) && isCompactedAway(one, record.atNs, prefix, history); )
+    for (let one = expected[delivered]; one && !isOwn(one) && isCompactedAway(one, record.atNs, prefix, history);)
       if (one.revision > record.revision) break;
       else one = expected[++delivered];
     const next = expected[delivered];

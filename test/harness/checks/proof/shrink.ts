@@ -17,7 +17,7 @@ export function shrinkScript(original: Script, holds: (generated: Generated) => 
     script = { ...script, steps };
     return true;
   };
-  for (let before: Script | null = null; before !== script; ) {
+  for (let before: Script | null = null; before !== script;) {
     before = script;
     for (let size = Math.ceil(script.steps.length / 2); size >= 1; size >>= 1)
       for (let end = script.steps.length; end > 0; end -= size)

@@ -101,7 +101,7 @@ test("the progress line and the recovery probe read only the operations that are
   for (let ns = 0; ns < 110_000; ns++)
     recorder.completePut(recorder.begin(0, 0, put, Number(ns >= 10_000), ns, ns), ns, ns + 2);
   cursor.endEpochAt(110_000);
-  for (const lines = new Lines(); cursor.appendTo(lines); ) lines.take();
+  for (const lines = new Lines(); cursor.appendTo(lines);) lines.take();
   recorder.release(cursor.nextEpoch());
   const meter = new LiveMeter();
   meter.update(operations, 0);

@@ -56,8 +56,8 @@ async function join(socket: Socket): Promise<void> {
   await read(socket, 6);
 }
 
-test("messages are parsed however they are split, and no following byte is consumed", () => {
-  fc.assert(
+test("messages are parsed however they are split, and no following byte is consumed", async () => {
+  await fc.assert(
     fc.property(
       fc.stringMatching(/^[a-z0-9.-]{1,60}$/),
       fc.nat(65535),

@@ -157,7 +157,7 @@ export class ApiWorkload implements Workload {
     const { clock } = this.#context;
     const generator = new Generator(mix, this.#space, prng, edgeValues);
     const send = this.#sender(client);
-    for (let dueMs = clock.monotonicMs(); ; ) {
+    for (let dueMs = clock.monotonicMs(); ;) {
       const nowMs = clock.monotonicMs();
       dueMs = Math.max(nowMs, dueMs + prng.exponential((1000 * clients) / ratePerSecond));
       await pauses.wait(dueMs - nowMs);

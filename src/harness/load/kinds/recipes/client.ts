@@ -184,7 +184,7 @@ export class RecipeClient {
     await pauses.wait(this.#randomMs());
     // The work is done only when its write has a result, so that just the library's signal stops a holder that is cut
     // off.
-    for (let isDone = false; !isDone && !lock.signal.aborted && !signal.aborted; ) {
+    for (let isDone = false; !isDone && !lock.signal.aborted && !signal.aborted;) {
       try {
         await this.#fencedWrite(name, lock, signal);
         isDone = true;

@@ -1,6 +1,5 @@
 /** Reads what the members logged around given moments. */
 
-import { groupBy } from "../../../../base/group-by.ts";
 import type { AppRecord } from "../../../apps/model/checks.ts";
 import { logOf } from "../../../stored/run-files.ts";
 import { type LogLine, readableLine, timedLines } from "../member-log.ts";
@@ -59,7 +58,7 @@ export async function readExcerpts(
 /** The lines of each instance of an application that are nearest to a moment. */
 export function outputExcerpt(records: readonly AppRecord[], atNs: number): LogExcerpt {
   const distance = (line: LogLine): number => Math.abs(line.atNs - atNs);
-  const byInstance = groupBy(
+  const byInstance = Map.groupBy(
     records.filter((record) => "text" in record),
     ({ instance }) => instance,
   );

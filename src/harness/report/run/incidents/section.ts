@@ -59,7 +59,7 @@ export function incidentParts(run: IncidentContext, incidents: Incidents): Incid
   while (detailed > 0 && bytesOf(render(detailed, 0)) > SECTION_MAX_BYTES) detailed--;
   const bare = render(detailed, 0);
   const room = SECTION_MAX_BYTES - bytesOf(bare);
-  for (let share = 1 / Math.max(1, detailed); share >= SHARE_MIN; ) {
+  for (let share = 1 / Math.max(1, detailed); share >= SHARE_MIN;) {
     const parts = render(detailed, share);
     const used = bytesOf(parts) - bytesOf(bare);
     if (used <= room) return parts;

@@ -2,7 +2,6 @@
  * Orders the crashes at an activity's file sites. A build has hundreds of these, most of them the same database commit
  * with other callers, and a crash with its aftermath takes seconds. So the order decides what a short hunt finds.
  */
-import { groupBy } from "../../../../base/group-by.ts";
 import { sum } from "../../../../base/sum.ts";
 import { innermost } from "../../../faults/members/instrumented.ts";
 import { reachOf, type Surveys } from "./site-surveys.ts";
@@ -59,7 +58,7 @@ export function untriedCrashes(
     tier: (deferred.includes(site) ? TIERS.deferred : tier) + Number(powerLoss),
     priority: share * (isRedundant(site, powerLoss) ? REDUNDANT_SHARE : 1),
   });
-  return [...groupBy([...sites.keys()], callOf)].flatMap(([call, callers]) => {
+  return [...Map.groupBy([...sites.keys()], callOf)].flatMap(([call, callers]) => {
     const untried = callers.filter((site) => !sites.get(site) && shareOf(site) > 0);
     if (untried.length === 0) return [];
     if (callers.some((site) => sites.get(site)))

@@ -5,7 +5,6 @@
  * some left.
  */
 import { SITES_MAX } from "../../../../base/control-file.ts";
-import { groupBy } from "../../../../base/group-by.ts";
 import type { Prng } from "../../../../base/prng.ts";
 import { POWER_LOSS } from "../../../faults/kinds/power-loss.ts";
 import { KILL_AT_LOCK } from "../../../faults/kinds/stop-at-lock.ts";
@@ -282,7 +281,7 @@ export function sweptFaults(
         if (share.length > 0) added.set(planned, { ...ranges.sweep?.(share), ...settings });
       }
     };
-    for (const [activity, alike] of groupBy(ofKind, (planned) => activityOf(planned, space))) {
+    for (const [activity, alike] of Map.groupBy(ofKind, (planned) => activityOf(planned, space))) {
       if (activity === null) {
         const untried = shuffled(untriedBy(kind, Object.keys(lockSites).sort(), lockSites), prng);
         // The long names of file sites get the room that is left. Only a crash scenario can try a crash at one.

@@ -1,6 +1,5 @@
 /** The sections of a hunt's page on what it exercised, and on what it never reached. */
 
-import { groupBy } from "../../../../base/group-by.ts";
 import { formatCount, plural } from "../../../model/format.ts";
 import { type Html, html } from "../../../report/document/html.ts";
 import type { Block, ResultSection } from "../../../report/document/result.ts";
@@ -96,7 +95,7 @@ function stateList(states: readonly string[]): Html | null {
 /** One line for each state or activity, however many others it has yet to meet. */
 function unmetPairs(pairs: TargetHuntResult["pairs"]): Html | null {
   if (pairs === undefined || pairs.unmet.length === 0) return null;
-  const lines = [...groupBy(pairs.unmet, ({ first }) => first)].map(
+  const lines = [...Map.groupBy(pairs.unmet, ({ first }) => first)].map(
     ([first, unmet]) => html`<li><b>${first}</b> with ${unmet.map(({ second }) => second).join(", ")}</li>`,
   );
   return html`<details><summary>${formatCount(pairs.unmet.length)} of ${plural(pairs.possible, "pair")} have yet to meet</summary>
@@ -111,7 +110,7 @@ function untriedSites({ kind, tried, untried }: SweepProgress, type: "lock" | "f
 
 function unreachedBlocks(unreached: readonly Unreached[]): readonly Block[] {
   return Object.entries(REASONS).flatMap(([reason, heading]) => {
-    const areas = groupBy(
+    const areas = Map.groupBy(
       unreached.filter((kind) => kind.reason === reason),
       ({ area }) => area,
     );

@@ -16,7 +16,7 @@ import { ImageError, type ImageOptions, type ProxyImage } from "./model.ts";
 import { outputInImage } from "./run-command.ts";
 import type { TarFile } from "./tar.ts";
 
-const BASE_IMAGE = "node:24-bookworm-slim";
+const BASE_IMAGE = "node:26-bookworm-slim";
 /**
  * The fallback base image, built from this host's Node (docker/local-base). It has its own name so that other projects
  * do not build on it.

@@ -117,7 +117,7 @@ function diskHandlers({ own, dataDir }: AgentFolders): Omit<Handlers, ProcessOpe
     async readData() {
       archive ??= packFolder(dataDir);
       const pieces: Buffer[] = [];
-      for (let bytes = 0; bytes < DATA_PIECE_BYTES; ) {
+      for (let bytes = 0; bytes < DATA_PIECE_BYTES;) {
         const { done, value } = await archive.next();
         if (done === true) break;
         pieces.push(value);

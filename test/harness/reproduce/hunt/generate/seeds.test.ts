@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { parse } from "yaml";
-import { groupBy } from "../../../../../src/base/group-by.ts";
 import { planText } from "../../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../../src/harness/registry.ts";
 import { goalOf } from "../../../../../src/harness/reproduce/hunt/generate/goal.ts";
@@ -32,7 +31,7 @@ for (const [target, released] of Object.entries(RELEASED))
   slowTest(`seeds give the plans of 0.5.0 on ${target}`, () => {
     const space = searchSpaceFor(target, { includeKnownBugs: false });
     const digests: Record<string, string> = {};
-    for (const [goal, seeds] of groupBy(SEEDS, (seed) => goalOf(seed, space).kind)) {
+    for (const [goal, seeds] of Map.groupBy(SEEDS, (seed) => goalOf(seed, space).kind)) {
       const hash = createHash("sha256");
       for (const seed of seeds) hash.update(textOf(seed, space));
       digests[goal] = hash.digest("hex").slice(0, 8);

@@ -6,7 +6,7 @@ import { ensureBase } from "../../../../../src/harness/runtimes/docker/images/im
 import { ImageError, type ImageOptions } from "../../../../../src/harness/runtimes/docker/images/model.ts";
 import { NO_DOWNLOADS } from "../../../../support/no-downloads.ts";
 
-const PUBLIC = "node:24-bookworm-slim";
+const PUBLIC = "node:26-bookworm-slim";
 const LOCAL = "faultline-base:local";
 
 /** Runs `ensureBase` on a mock engine that has `images` (name to labels) and can pull those in `registry`. */
@@ -50,7 +50,7 @@ test("the public image is used if present or pullable, and a local base only und
 test("a local base is built if the public image cannot be pulled, whatever release 0.1.0 left in the engine", async () => {
   assert.match(
     (await baseOf({ "node:20-bookworm-slim": { "local.base": "1" } })).messages,
-    /\nnode:24-bookworm-slim cannot be pulled .*building faultline-base:local/,
+    /\nnode:26-bookworm-slim cannot be pulled .*building faultline-base:local/,
   );
 });
 
