@@ -2,4 +2,4 @@
 // `go build ./...` in a Go project that has faultline in its node_modules.
 module faultline/targets
 
-go 1.26
+go 1.27
