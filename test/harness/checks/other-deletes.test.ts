@@ -69,17 +69,36 @@ test("the run's own delete of unknown outcome is the better explanation", () => 
   equal(resultOf(cleanedUp("a", "b").delete("a", 0, "unknown", { at: [10, 11] })), "other-clients");
 });
 
-test("a key on a valid lease may be deleted only together with one that has none", () => {
+/** The records with which revision 5 puts the key "leased" on a lease of a minute. */
+function leasedKey(): PartialHistory {
   const times = { client: 9, member: "n1", startNs: 7 * MS, endNs: 8 * MS };
   const outcome = { kind: "ok", ttlSeconds: 60 } as const;
   const leases = [{ type: "lease", action: "grant", lease: "1", ...times, outcome }] as LeaseRecord[];
   const request = { kind: "put", key: "leased", value: "v", lease: "1" } as const;
   const put = { kind: "ok", response: { kind: "put", revision: 5 } } as const;
   const calls = [{ type: "call", ...times, startNs: 9 * MS, endNs: 10 * MS, request, outcome: put }] as CallRecord[];
+  return { leases, calls };
+}
+
+test("a key on a valid lease may be deleted only together with one that has none", () => {
   const deleting = (...keys: readonly string[]): string => {
     const history = cleanedUp().event(0, "leased", "v", 5, 1, 10, { lease: "1" });
     for (const key of keys) history.event(0, key, null, 6, 0, 20);
-    return resultOf({ ...history, leases, calls });
+    return resultOf({ ...history, ...leasedKey() });
   };
   deepEqual([deleting(), deleting("leased"), deleting("a", "leased")], ["valid", "invalid", "other-clients"]);
+});
+
+test("a put of unknown outcome may have taken the key off its lease before another client deleted it", () => {
+  for (const keys of [
+    ["a", "leased"],
+    ["leased", "a"],
+  ]) {
+    const history = new HistoryBuilder();
+    for (const [i, key] of ["a", "b", "c"].entries()) history.put(key, `${i}`, 2 + i, { at: [2 * i, 2 * i + 1] });
+    // One of the two puts has revision 6, which no watcher saw.
+    for (const [i, key] of keys.entries()) history.put(key, "w", "unknown", { at: [11 + i, 14], client: 1 + i });
+    history.opened(0, 7, 15).event(0, "leased", null, 7, 0, 20);
+    equal(resultOf({ ...history, ...leasedKey() }), "other-clients", keys.join());
+  }
 });

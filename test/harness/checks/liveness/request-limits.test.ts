@@ -1,6 +1,7 @@
 /** Requests that exceed a limit of the store leave liveness undecided, and hide no other failure. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { FLOOR } from "../../../../src/harness/model/consequence.ts";
 import { PROBE_SOURCE } from "../../../../src/harness/model/request-limits.ts";
 import { agreed } from "../carried-state.ts";
 import { between, evidenceOf, HEADER, INTERNAL, kindOf, MEMBERS, runOf, S } from "./scenario.ts";
@@ -45,8 +46,9 @@ test("the refusals of one member, or of a part of the run, prevent a pass", () =
 });
 
 test("a majority that refuses every write has not missed the floor", () => {
-  const consequence = { members: ["n1"] };
+  const consequence = { ...FLOOR, members: ["n1"] };
   const events = [
+    { atNs: 0, kind: "leader", member: "n2", term: 2 },
     { atNs: S, kind: "fault-injected", fault: "kill", members: ["n1"], description: "", consequence },
     { atNs: 39 * S, kind: "fault-healed", fault: "kill" },
   ] as const;
