@@ -19,9 +19,9 @@ import { readGoFile } from "./go-files.ts";
 import { TargetError } from "./target.ts";
 
 /** The hooks use the runtime's internals, so an anchor that still matches does not show that a release works. */
-const GO_RELEASE = "1.26";
+const GO_RELEASE = "1.27";
 /** The toolchain to download if the user has another release. */
-const GO_DOWNLOAD = `go${GO_RELEASE}.8`;
+const GO_DOWNLOAD = `go${GO_RELEASE}.5`;
 const PLATFORM = "linux/amd64";
 
 /** Text that must occur exactly once in its file, and its replacement, in which `$&` stands for it. */
@@ -120,7 +120,7 @@ export type GoEnvironment = Readonly<Record<(typeof GO_VARIABLES)[number], strin
 export const GO_VARIABLES = ["GOVERSION", "GOOS", "GOARCH", "GOROOT", "GOMODCACHE"] as const;
 
 /**
- * The toolchain to download and copy for an instrumented build, such as "go1.26.8". Null if `go` will do as it is, or
+ * The toolchain to download and copy for an instrumented build, such as "go1.27.5". Null if `go` will do as it is, or
  * if no toolchain would on its platform.
  */
 export function toolchainFor(go: GoEnvironment): string | null {

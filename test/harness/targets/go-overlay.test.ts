@@ -8,7 +8,7 @@ import { TARGET_KINDS } from "../../../src/harness/targets/catalogue.ts";
 import { type GoEnvironment, overlayFiles, PATCHES, toolchainFor } from "../../../src/harness/targets/go-overlay.ts";
 import { buildOf } from "../cluster/programs.ts";
 
-const GO: GoEnvironment = { GOVERSION: "go1.26.8", GOOS: "linux", GOARCH: "amd64", GOROOT: "/go", GOMODCACHE: "/mod" };
+const GO: GoEnvironment = { GOVERSION: "go1.27.5", GOOS: "linux", GOARCH: "amd64", GOROOT: "/go", GOMODCACHE: "/mod" };
 
 const anchorsOf = (path: string): string =>
   (PATCHES[path.slice("/go/src/".length)] ?? []).map(([anchor]) => `<${anchor}>`).join("");
@@ -32,10 +32,10 @@ test("the overlay has every file of go/overlay as it is", () => {
 
 test("a toolchain that the hooks were not written for is refused, and the message says why", () => {
   const refusals: readonly (readonly [Partial<GoEnvironment>, (path: string) => string, RegExp])[] = [
-    [{ GOVERSION: "go1.27.0" }, anchorsOf, /needs Go 1\.26 .* would use go1\.27\.0/],
-    [{ GOVERSION: "go1.261" }, anchorsOf, /would use go1\.261/],
+    [{ GOVERSION: "go1.28.0" }, anchorsOf, /needs Go 1\.27 .* would use go1\.28\.0/],
+    [{ GOVERSION: "go1.271" }, anchorsOf, /would use go1\.271/],
     [{ GOOS: "darwin" }, anchorsOf, /for darwin\/amd64$/],
-    [{}, () => "", /runtime\/proc\.go of go1\.26\.8 has "checkfds\(\)" 0 times/],
+    [{}, () => "", /runtime\/proc\.go of go1\.27\.5 has "checkfds\(\)" 0 times/],
     [{}, (path) => anchorsOf(path).repeat(2), /2 times, not once$/],
   ];
   for (const [changes, read, message] of refusals)
@@ -44,9 +44,9 @@ test("a toolchain that the hooks were not written for is refused, and the messag
 
 test("another release of Go is replaced, and a downloaded toolchain is copied", () => {
   assert.equal(toolchainFor(GO), null);
-  assert.equal(toolchainFor({ ...GO, GOVERSION: "go1.27.0" }), "go1.26.8");
-  assert.equal(toolchainFor({ ...GO, GOVERSION: "go1.26.9", GOROOT: "/mod/golang.org/toolchain" }), "go1.26.9");
-  assert.equal(toolchainFor({ ...GO, GOVERSION: "go1.27.0", GOOS: "darwin" }), null);
+  assert.equal(toolchainFor({ ...GO, GOVERSION: "go1.28.0" }), "go1.27.5");
+  assert.equal(toolchainFor({ ...GO, GOVERSION: "go1.27.9", GOROOT: "/mod/golang.org/toolchain" }), "go1.27.9");
+  assert.equal(toolchainFor({ ...GO, GOVERSION: "go1.28.0", GOOS: "darwin" }), null);
 });
 
 test("+instrumented is part of a release's name, and its stock build is the plain release", () => {

@@ -145,18 +145,18 @@ test("with a newer Go, an instrumented build uses a copy of a downloaded toolcha
   const { folder, write, find, printedBy } = setUp(t);
   const report = (version: string, root: string): string =>
     `printf '{"GOVERSION":"%s","GOOS":"linux","GOARCH":"amd64","GOROOT":"%s"}' "${version}" "${root}"`;
-  write("bin/go", `#!/bin/sh\n${report("$(printenv GOTOOLCHAIN || echo go1.27.0)", `${folder}/modules/go`)}`);
-  const initialize = '[ "$2" = init ] && echo go 1.26.8 >go.mod';
+  write("bin/go", `#!/bin/sh\n${report("$(printenv GOTOOLCHAIN || echo go1.28.0)", `${folder}/modules/go`)}`);
+  const initialize = '[ "$2" = init ] && echo go 1.27.5 >go.mod';
   write(
     "modules/go/bin/go",
-    `#!/bin/sh\n${report("go1.26.8", "$GOROOT")}\necho "echo $0 $2" >main.go\n${initialize}${GO_BUILD}`,
+    `#!/bin/sh\n${report("go1.27.5", "$GOROOT")}\necho "echo $0 $2" >main.go\n${initialize}${GO_BUILD}`,
   );
   for (const [file, patches] of Object.entries(PATCHES))
     write(`modules/go/src/${file}`, patches.map(([anchor]) => anchor).join(" "));
   const [compiledWith = ""] = await printedBy("etcd@git:DIR+instrumented");
   assert.match(compiledWith, /\/faultline\/go-toolchains\/\w+\/bin\/go -overlay=/);
   const [binary = ""] = (await find("etcd@3.5.4+instrumented")).command;
-  assert.equal(readFileSync(join(binary, "../go.mod"), "utf8"), "go 1.26.8\n", "the compiler wrote a release's go.mod");
+  assert.equal(readFileSync(join(binary, "../go.mod"), "utf8"), "go 1.27.5\n", "the compiler wrote a release's go.mod");
 });
 
 test("commits of etcd-ts share their dependencies by lock file, and their build by its inputs", async (t) => {
