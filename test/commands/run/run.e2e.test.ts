@@ -85,7 +85,7 @@ thresholds:
     const [run] = place.runs() as [string];
     const [member] = readEvents(run).find(({ kind }) => kind === "fault-injected").members;
     assert.match(stdout, new RegExp(`^during faults .*\n  the others .*^  hit: ${member} +serializable get `, "ms"));
-    const service = `the hit member ${member} served no linearizable reads.*, but still served serializable reads .up to .* stale`;
+    const service = `${member} .hit by the fault. served no linearizable reads.*, but still served serializable reads .up to .* stale`;
     assert.match(stdout, new RegExp(service));
     assert.match(stdout, /3 of 3 thresholds met/);
     const page = readFileSync(join(run, "report.html"), "utf8");

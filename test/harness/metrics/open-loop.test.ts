@@ -56,7 +56,10 @@ const FAILED = { outcome: { status: "FAIL" } };
 test("open-loop leaves out the closed loop, and is the error rate of the page", () => {
   const { samples, values } = run(PLAN, ERRORS, "put@n1.open-loop.errors < 1%", "request.run.errors < 1%");
   assert.deepEqual(values, [0.2, 0.4, 0.02]);
-  assert.match(tileRow(samples, FAILED, scopeOf(samples, [])).markup, /request.open-loop.errors\)<\/span><b>20.0.%/);
+  assert.match(
+    tileRow(samples, FAILED, scopeOf(samples, [])).markup,
+    /open-loop.errors">Error rate<\/abbr><\/span><b>20.0.%/,
+  );
 });
 
 test("open-loop includes faults, with their sides and stale reads", () => {
@@ -68,7 +71,7 @@ test("open-loop includes faults, with their sides and stale reads", () => {
 test("a phase of that name overrides it, and so does a fault that never began", () => {
   const { samples, values } = run(planOf(TEXT.replace("peak", "open-loop")), ERRORS);
   assert.deepEqual(values, [0]);
-  assert.match(tileRow(samples, FAILED, scopeOf(samples, [])).markup, />Error rate</);
+  assert.match(tileRow(samples, FAILED, scopeOf(samples, [])).markup, /<span>Error rate</);
   const fault =
     "faults: [{ name: open-loop, partition: { isolate: leader }, phase: steady, at: 100ms, duration: 500ms }]";
   assert.deepEqual(run(planOf(`${TEXT}\n${fault}`), ERRORS).values, [null]);

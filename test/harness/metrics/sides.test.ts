@@ -386,7 +386,7 @@ test("the terminal shows who kept serving, how fast and how stale", () => {
   assert.match(text, /^during faults linearizable get 40 .* 0 %\n the others .*\n put .*\n watch delivery 5.00 ms/m);
   assert.match(
     text.replaceAll("\n", ""),
-    /During cut, the hit member n2 served no linearizable reads, writes or watch events, but still served serializable reads \(up to 7.95 s stale\); the others kept serving\./,
+    /During cut, n2 \(hit by the fault\) served no linearizable reads, writes or watch events, but still served serializable reads \(up to 7.95 s stale\); the others served, apart from a pause\./,
   );
 });
 
@@ -492,6 +492,6 @@ test("a side that served no serializable read has no staleness", () => {
   for (const { inFaults } of hit.classes) inFaults.isUnavailable = true;
   assert.match(
     measuredSentences(samples, verdict)[1],
-    /n2 served no linearizable reads, serializable reads, writes or watch events; the others kept serving\.$/,
+    /n2 \(hit by the fault\) served no linearizable reads, serializable reads, writes or watch events; the others kept serving\.$/,
   );
 });

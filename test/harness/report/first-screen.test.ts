@@ -60,11 +60,11 @@ test("the panels show what the fault did to each read mode and to writes, on eac
   const panels = sectionOf(await pageOf(withSides(RECORDED)), "sides");
   assert.deepEqual(panels.match(/(?<="panel"><h3>)[^<]+/g), ["linearizable get", "serializable get", "put"]);
   // Each member gets a third of 160 puts and 80 serializable reads per second. A put takes 6 ms on average.
-  assert.deepEqual(levelsOf(panels, "put-rate", 2, 5), { "hit: n1": 53, "the others": 53 });
-  assert.deepEqual(levelsOf(panels, "put-rate", 6.5, 8), { "hit: n1": 0, "the others": 53 });
-  assert.deepEqual(levelsOf(panels, "put-mean", 6.5, 8), { "hit: n1": null, "the others": 6e6 });
-  assert.deepEqual(levelsOf(panels, "get-serializable-rate", 5, 8), { "hit: n1": 27, "the others": 27 });
-  assert.match(textOf(panels), /hit: n1 the others partition: .* new leader /);
+  assert.deepEqual(levelsOf(panels, "put-rate", 2, 5), { "n1 (hit by the fault)": 53, "the others": 53 });
+  assert.deepEqual(levelsOf(panels, "put-rate", 6.5, 8), { "n1 (hit by the fault)": 0, "the others": 53 });
+  assert.deepEqual(levelsOf(panels, "put-mean", 6.5, 8), { "n1 (hit by the fault)": null, "the others": 6e6 });
+  assert.deepEqual(levelsOf(panels, "get-serializable-rate", 5, 8), { "n1 (hit by the fault)": 27, "the others": 27 });
+  assert.match(textOf(panels), /n1 \(hit by the fault\) the others partition: .* new leader /);
 });
 
 test("if the faults hit different members, each is on the hit side until it has rejoined", async () => {
@@ -73,9 +73,9 @@ test("if the faults hit different members, each is on the hit side until it has 
     { atNs: 11 * S, kind: "fault-healed", fault: "again" },
   ];
   const panels = sectionOf(await pageOf(withSides(RECORDED, RECORDED.events.toSpliced(-1, 0, ...second))), "sides");
-  assert.deepEqual(levelsOf(panels, "put-rate", 6.5, 8), { "hit members": 0, "the others": 53 });
-  assert.deepEqual(levelsOf(panels, "put-rate", 2, 5), { "hit members": null, "the others": 53 });
-  assert.deepEqual(levelsOf(panels, "put-rate", 8, 8.75), { "hit members": 53, "the others": 53 });
+  assert.deepEqual(levelsOf(panels, "put-rate", 6.5, 8), { "the members hit by a fault": 0, "the others": 53 });
+  assert.deepEqual(levelsOf(panels, "put-rate", 2, 5), { "the members hit by a fault": null, "the others": 53 });
+  assert.deepEqual(levelsOf(panels, "put-rate", 8, 8.75), { "the members hit by a fault": 53, "the others": 53 });
 });
 
 /** The panels of the partitioned run, with a further fault on all members between two of its seconds. */
@@ -91,13 +91,25 @@ async function panelsWithFaultOnAll(from: number, to: number): Promise<string> {
 
 test("a fault on all members is drawn on neither side", async () => {
   const panels = await panelsWithFaultOnAll(9, 10);
-  assert.deepEqual(levelsOf(panels, "put-rate", 9, 12), { "hit: n1": null, "the others": null, "all members": 53 });
+  assert.deepEqual(levelsOf(panels, "put-rate", 9, 12), {
+    "n1 (hit by a fault)": null,
+    "the others": null,
+    "all members": 53,
+  });
 });
 
 test("a fault on all members does not hide the sides of a partition within it", async () => {
   const panels = await panelsWithFaultOnAll(3, 11);
-  assert.deepEqual(levelsOf(panels, "put-rate", 6.5, 8), { "hit: n1": 0, "the others": 53, "all members": null });
-  assert.deepEqual(levelsOf(panels, "put-rate", 8, 8.75), { "hit: n1": 53, "the others": 53, "all members": null });
+  assert.deepEqual(levelsOf(panels, "put-rate", 6.5, 8), {
+    "n1 (hit by a fault)": 0,
+    "the others": 53,
+    "all members": null,
+  });
+  assert.deepEqual(levelsOf(panels, "put-rate", 8, 8.75), {
+    "n1 (hit by a fault)": 53,
+    "the others": 53,
+    "all members": null,
+  });
 });
 
 test("a panel's line goes on into the next phase, unless the load paused", () => {
@@ -175,6 +187,27 @@ test("a violation begins with its counterexample, and goes on with what a pass w
   assert.equal(page.match(/<figure class="proof">/g)?.length, 1);
 });
 
+test("a violation is told in plain words, with the read's mode and what the fault did", async () => {
+  const page = await pageOf(VIOLATED);
+  const header = textOf(headerOf(page));
+  assert.match(header, /FAIL Consistency violation: a linearizable read, which must be current, was stale 1\. /);
+  assert.match(header, / linearizable get k3 .* Fault partition: n1 cut off from its peers\./);
+  assert.doesNotMatch(header, /rule|linearizable put|request\./);
+  assert.match(textOf(sectionOf(page, "violations")), /rule Linearizable/);
+});
+
+test("the headline names the worst anomaly and a missed threshold, and never hides a crash", () => {
+  const findings = ["missed event", "duplicate event"].map((name) => ({ ...STALE_READ, class: name }));
+  const run = partitionedRun([failedCheck("watch", findings)]);
+  const headerWith = (evidence: Evidence): string =>
+    textOf(firstScreen({ ...run, verdict: amendVerdict(run.verdict, [evidence]) }, { figure: null }).header.markup);
+  assert.match(
+    headerWith({ ...about("threshold", "put.run.outage < 1s"), kind: "threshold", summary: "missed" }),
+    /FAIL Consistency violation: missed event \(and 1 more\)\. Threshold missed: put\.run\.outage < 1s /,
+  );
+  assert.match(headerWith(CRASH), /FAIL Consistency violation: watch\. n2 crashed /);
+});
+
 test("the page and the terminal link a known bug, and do not let it explain another failure", async () => {
   const symptoms = failuresIn(VIOLATED.verdict.outcome.reasons);
   const bug = {
@@ -246,7 +279,7 @@ test("a threshold that one side has missed begins with the sides, not with all m
   const missed = { text, figure, comparison: "<", limit: S, verdict: "missed", value: 3 * S, unit: "ns", samples: 9 };
   const header = headerOf(await pageOf({ ...withSides(RECORDED), verdict: { ...verdict, thresholds: [missed] } }));
   assert.equal(plotsOf(header)[0]?.title, "Writes (put)");
-  assert.deepEqual(levelsOf(header, "leading-put-rate", 6.5, 8), { "hit: n1": 0, "the others": 53 });
+  assert.deepEqual(levelsOf(header, "leading-put-rate", 6.5, 8), { "n1 (hit by the fault)": 0, "the others": 53 });
 });
 
 test("a missed limit on an outage shows the writes beside both read modes, and says that the checks passed", async () => {

@@ -245,7 +245,10 @@ test("lines from before the load are folded, and a later occurrence is shown wit
   } as const;
   const page = await pageOf(withChecks(failedCheck("linearizable", [finding])), logs);
   const text = textOf(incidentsIn(page));
-  assert.match(text, /at 3\.000 s .* This is the clearest of 313 ; the first was at 1\.500 s/);
+  assert.match(
+    text,
+    /at 3\.000 s .* need not be the worst of the 313 \. The first had only an old revision, and came at 1\.500 s/,
+  );
   assert.match(
     text,
     /2\.000 s n1 info slow term=3 3\.000 s stale read 1 line from the start-up 0\.400 s n1 info serving/,

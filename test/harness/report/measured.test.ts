@@ -30,7 +30,7 @@ test("a partition gets three sentences, which the terminal, Markdown and the pag
   const sentences = sentencesWith({});
   assert.deepEqual(sentences, [
     "Outside faults, a linearizable read (must be current) took 580 µs at the median, against 242 µs for a serializable read (may be stale).",
-    "During partition-leader, the hit member n1 served no linearizable reads, writes or watch events, but still served serializable reads (up to 3.12 s stale); the others kept serving (2.15 % of their requests failed).",
+    "During partition-leader, n1 (hit by the fault) served no linearizable reads, writes or watch events, but still served serializable reads (up to 3.12 s stale); the others served, apart from a pause (2.15 % of requests failed).",
     "Writes paused on all members for 940 ms, starting 8.2 s into the run.",
   ]);
   const document = runDocument(VERDICT, SAMPLES);
@@ -47,12 +47,12 @@ test("a delay over the whole phase is the baseline, and the partition on top of 
   const overview = { ...SAMPLES.overview, conditions: { faults: CUT } };
   const [cost, service] = sentencesWith({ stretches, overview, healthy: undefined, windows: [] });
   assert.match(cost, /^Under delay alone, a linearizable read /);
-  assert.match(service, /^During partition-leader, the hit member n1 served no /);
+  assert.match(service, /^During partition-leader, n1 \(hit by the fault\) served no /);
 });
 
 test("of several faults, the one that stopped a service is described", () => {
   const stretches = [{ ...CALM, name: "slow", faults: ["slow"] }, ...SAMPLES.stretches];
-  assert.match(sentencesWith({ stretches })[1], /^During partition-leader \(1 of 2 faults\), the hit member n1 /);
+  assert.match(sentencesWith({ stretches })[1], /^During partition-leader \(1 of 2 faults\), n1 \(hit by the fault\) /);
 });
 
 test("a fault that stops nothing is described by the medians", () => {
@@ -93,6 +93,22 @@ test("a stalled host qualifies the latencies and the pause", () => {
   const [cost, , pause] = sentencesOf("test/harness/stored/19cfc540/stalled/run");
   assert.match(cost, /; that may be too high, because the host stalled\.$/);
   assert.match(pause, / for 5\.06 s \(4\.52 s of it in a stall of the host\)/);
+});
+
+test("a late load generator qualifies only the medians that it delayed", () => {
+  const costIfLate = (...names: readonly string[]): string => {
+    const classes = SAMPLES.healthy.classes.map((one) =>
+      names.includes(one.class) ? { ...one, latency: { ...one.latency, indicative: ["p50"] } } : one,
+    );
+    return sentencesWith({ healthy: { ...SAMPLES.healthy, classes } })[0];
+  };
+  assert.match(costIfLate("get-serializable"), /; the serializable median may be too high, because the load generator/);
+  assert.match(costIfLate("get-serializable", "get-linearizable"), /; both medians may be too high, because /);
+});
+
+test("the others have no pause in a fault during which writes never paused", () => {
+  const faultOutages = SAMPLES.overview.faultOutages.map((one) => ({ ...one, fault: "another" }));
+  assert.match(sentencesWith({ overview: { ...SAMPLES.overview, faultOutages } })[1], /the others kept serving \(/);
 });
 
 test("a run without named intervals is described by its windows", () => {

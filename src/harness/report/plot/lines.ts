@@ -13,8 +13,8 @@ import {
   xOf,
   yOf,
 } from "./layer.ts";
-import type { IntervalSpan, LinePlot, PlotSeries } from "./model.ts";
-import { clamp, fittedScale, positionOf, type Scale, valueText } from "./scale.ts";
+import type { IntervalSpan, LinePlot, PlotSeries, Unit } from "./model.ts";
+import { clamp, fittedScale, percent, positionOf, type Scale, valueText } from "./scale.ts";
 
 const HEIGHT = 150;
 /** In a line with more points, fractions of a pixel cannot be seen, and would take a fifth of its markup. */
@@ -74,9 +74,25 @@ export function lineLayer(plot: LinePlot, view: Scale, hidden: ReadonlySet<strin
   return {
     height,
     shapes: [...axis.shapes, ...band, ...behind, ...paths],
-    labels: [...axis.labels, ...limitLabels],
+    labels: [...axis.labels, ...limitLabels, ...peakLabels(series, unit, view, scale)],
     stops: () => stopsOf(plot, series, view),
   };
+}
+
+/** An arrow wherever a line leaves the plot at its top. Only the highest has its value, so that no texts overlap. */
+function peakLabels(series: readonly PlotSeries[], unit: Unit, view: Scale, scale: Scale): readonly Html[] {
+  const peaks = series.flatMap(({ points, colour }) =>
+    points.flatMap(([x, y], i) => {
+      if (y === null || !Number.isFinite(y) || y <= scale.to || x < view.from || x > view.to) return [];
+      return y > (points[i - 1]?.[1] ?? 0) && y >= (points[i + 1]?.[1] ?? 0) ? [{ x, y, colour }] : [];
+    }),
+  );
+  const [highest] = peaks.toSorted((a, b) => b.y - a.y);
+  return peaks.map((peak) => {
+    const position = positionOf(view, peak.x);
+    const value = peak === highest ? html`<b>${valueText(unit, peak.y)}</b>` : null;
+    return html`<span class="peak${position > 0.5 ? " late" : ""}" style="left:${percent(position)};color:${peak.colour}">▲${value}</span>`;
+  });
 }
 
 /** An unbounded interval reaches the plot's edge, as a wide one may, so it is paler. */

@@ -80,7 +80,7 @@ export interface LinePlot extends Titled {
   readonly tight?: boolean;
   /** Values that the vertical axis always covers, so that adjacent plots can share a scale. */
   readonly covers?: readonly number[];
-  /** Higher values do not extend the vertical axis, so their line leaves the plot. Default: none. */
+  /** Higher values do not extend the vertical axis, so their line leaves the plot, at an arrow. Default: none. */
   readonly ceiling?: number;
   /** In pixels. Default: 150. */
   readonly height?: number;

@@ -52,6 +52,8 @@ export const PLOT_STYLE: string = `
 .canvas .x { height: 20px; container-type: inline-size; } .canvas .x > * { top: 4px; transform: translateX(-50%); } .canvas .x-title { text-align: center; }
 .canvas .limit { transform: translateY(-100%); border-bottom: 1px dashed; color: var(--invalid); display: flex; justify-content: end; }
 .canvas .limit.early { justify-content: start; }
+.canvas .peak { bottom: 100%; line-height: 11px; transform: translateX(-50%); }
+.canvas .peak b { position: absolute; left: 100%; padding: 0 2px; font-weight: 400; } .canvas .peak.late b { left: auto; right: 100%; }
 .canvas .band { background: var(--band); min-width: 2px; }
 .canvas .note { border-left: 1px dashed var(--soft); } .canvas .alert { border-left: 2px solid var(--invalid); margin-left: -1px; z-index: 1; }
 .canvas .window { border-right: 2px solid var(--invalid); } .canvas .window, .of-alerts > i { background: rgb(220 60 60 / 14%); }

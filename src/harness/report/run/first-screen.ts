@@ -2,6 +2,7 @@
 import { DOUBTS } from "../../model/doubts.ts";
 import { dumpedMembers, whyUnverified } from "../../model/events.ts";
 import { clip, formatDuration } from "../../model/format.ts";
+import { byHarm } from "../../model/harm.ts";
 import { issueUrl, type KnownBug } from "../../model/known-bug.ts";
 import { isFailure, sourceName, statusOf } from "../../model/outcome.ts";
 import { hasOnlyMissedAfterKill } from "../../model/outside-kills.ts";
@@ -18,10 +19,12 @@ import { environmentRemarks } from "../text/environment.ts";
 import { statementsOf } from "../text/impact/impact.ts";
 import { impactsOf } from "../text/impact/impacts.ts";
 import { laterBuildsText } from "../text/later-builds.ts";
+import { isStaleLinearizableRead } from "../text/measured/read-cost.ts";
 import { measuredSentences } from "../text/measured/sentences.ts";
 import { pathText } from "../text/method.ts";
 import { itemized } from "../text/policy.ts";
 import { isBroken, runCaveats } from "./caveats.ts";
+import { harmOfIncident, incidentsOf } from "./incidents/incidents.ts";
 import { passedLists } from "./passed.ts";
 import { extentText, fixSteps, knownBugText, verdictHead } from "./verdict-head.ts";
 
@@ -40,6 +43,8 @@ export interface Answer {
   readonly figure: Html | null;
   /** The values under the figure. Default: none. */
   readonly tiles?: Html | null;
+  /** What the run's fault did, unless the figure says that. Default: none. */
+  readonly fault?: string | null;
   /** Whether the figure shows what the proof's sentences would say. Default: false. */
   readonly replacesProof?: boolean;
   /** The command that shrinks the failure. Absent if there is none. */
@@ -56,7 +61,7 @@ interface FirstScreen {
 
 export function firstScreen(
   run: HeadedRun,
-  { figure, tiles = null, replacesProof = false, shrink }: Answer,
+  { figure, tiles = null, fault = null, replacesProof = false, shrink }: Answer,
 ): FirstScreen {
   const { plan, samples, verdict } = run;
   const { outcome, knownBugs = [] } = verdict;
@@ -94,8 +99,8 @@ export function firstScreen(
   ];
   const passed = passedLists(samples, verdict);
   // A figure may fill the rest of the screen, so only a counterexample or a crash precedes what was measured.
-  const impacts = impactList(run);
-  const pictured = isBroken(verdict) ? html`${figure}${measuredHtml(measured)}${impacts}` : html`${impacts}${figure}`;
+  const faults = html`${fault === null ? null : html`<p class="soft">Fault ${fault}.</p>`}${impactList(run)}`;
+  const pictured = isBroken(verdict) ? html`${figure}${measuredHtml(measured)}${faults}` : html`${faults}${figure}`;
   const proof = html`${knownBugs.map((bug) => knownBugHtml(bug, verdict))}${pictured}${tiles}${passed}${dumpLinks(run)}`;
   const header = headHtml(head, proof);
   return {
@@ -125,14 +130,28 @@ function consistencyTexts({ samples, verdict, isRunning }: HeadedRun): readonly 
   return hasPassed && isSlowOnly && !isRunning ? [`${passedText(samples, verdict)}.`] : [];
 }
 
-/** The names of the checks that passed are left to their section, and a missed threshold's value to its proof. */
+/** The names of the checks are left to their section, and a missed threshold's value to its proof. */
 function headlineOf(samples: Samples, verdict: Verdict): string {
   const { outcome, headline, checks } = verdict;
   if (outcome.status === "PASS" && checks.length > 0) return passedText(samples, verdict);
-  const [first, ...others] = outcome.reasons.filter(({ kind }) => isFailure(kind));
-  const threshold = first === undefined ? null : sourceName(first, "threshold");
-  if (threshold === null) return headline;
-  return `Threshold missed: ${threshold}${others.length === 0 ? "" : ` (and ${others.length} more)`}`;
+  const failures = outcome.reasons.filter(({ kind }) => isFailure(kind));
+  const thresholds = failures.flatMap((reason) => sourceName(reason, "threshold") ?? []);
+  const violated = checks.filter(
+    ({ check, subject, findings }) =>
+      subject === undefined && findings.length > 0 && failures.some((reason) => sourceName(reason, "check") === check),
+  );
+  const isAllNamed = violated.length + thresholds.length === failures.length && verdict.divergence === undefined;
+  if (failures.length === 0 || !isAllNamed) return headline;
+  const anomalies = byHarm(incidentsOf({ checks: violated }, []), harmOfIncident).map(({ check, finding, title }) =>
+    isStaleLinearizableRead(check, finding) ? "a linearizable read, which must be current, was stale" : title,
+  );
+  return [...firstOf("Consistency violation", anomalies), ...firstOf("Threshold missed", thresholds)].join(". ");
+}
+
+/** Such as "Threshold missed: put.run.outage < 1s (and 2 more)". Empty without `items`. */
+function firstOf(label: string, items: readonly string[]): readonly string[] {
+  const [first, ...others] = new Set(items);
+  return first === undefined ? [] : [`${label}: ${first}${others.length === 0 ? "" : ` (and ${others.length} more)`}`];
 }
 
 /**

@@ -156,16 +156,16 @@ function timingText({ overview }: Samples): string {
   return `${overview.lists === undefined ? "" : list}${overview.handovers === undefined ? "" : handover}`;
 }
 
-function tile(label: string, value: string, note: string, remark: string | null = null): Html {
+function tile(label: string | Html, value: string, note: string, remark: string | null = null): Html {
   const below = remark === null ? null : html`<span class="remark">${remark}</span>`;
   return html`<div class="tile"><span>${label}</span><b>${value}</b><span>${note}</span>${below}</div>`;
 }
 
-/** Names the metric that has the tile's value, if the run has one. */
-function errorRateLabel({ openLoop, total, stretches = [] }: Samples): string {
-  if (openLoop !== undefined) return `Error rate (request.${OPEN_LOOP}.errors)`;
+/** Its tooltip names the metric that has the tile's value, if the run has one. */
+function errorRateLabel({ openLoop, total, stretches = [] }: Samples): string | Html {
   const isWholeRun = total?.requests !== undefined && new Set(stretches.map(({ loop }) => loop)).size === 1;
-  return isWholeRun ? `Error rate (request.${WHOLE_RUN}.errors)` : "Error rate";
+  if (openLoop === undefined && !isWholeRun) return "Error rate";
+  return html`<abbr title="The metric request.${openLoop === undefined ? WHOLE_RUN : OPEN_LOOP}.errors">Error rate</abbr>`;
 }
 
 function errorRate({ ok, failed, unknown }: ScopeSummary): string {

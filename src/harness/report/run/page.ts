@@ -26,7 +26,7 @@ import type { LeaseEvidence } from "./lease-evidence.ts";
 import { leaseSection } from "./lease-section.ts";
 import { limitDrawer } from "./limit-lines.ts";
 import { conditionsTable, episodesTable, overview, readModes, tileRow } from "./overview.ts";
-import { faultPanels, leadPanels, PANEL_STYLE } from "./panels/panels.ts";
+import { faultPanels, leadPanels, onlyFaultText, PANEL_STYLE } from "./panels/panels.ts";
 import { periodsOf } from "./periods.ts";
 import { type Repeat, repeatSection } from "./repeat.ts";
 import { errorRatePlots, memberPlots, requestPlots, watchPlots } from "./request-plots.ts";
@@ -75,12 +75,15 @@ export function page(run: RunFiles, repeat?: Repeat): string {
   const { lead, section: violations } = incidentParts(run, incidents);
   // A folded section may have the chart too, so this copy needs an id of its own.
   const chart = missed === undefined ? timelineChart : plotGroup(axis, [{ ...missed, id: "missed" }]);
-  const onSide = decisiveOnSides(verdict, samples);
-  const sides = onSide === null ? null : leadPanels(run, axis, onSide);
+  const sides = lead === null ? sidesOf(run, axis, isGoingWell) : null;
   const answer =
     lead ??
-    (isGoingWell ? { figure: summaryOf(run, axis, plots.map(withLimits)) ?? chart } : answerOf(run, sides ?? chart));
-  const { header, rest, caveats } = firstScreen(run, { ...answer, tiles });
+    (isGoingWell
+      ? { figure: sides ?? summaryOf(run, axis, plots.map(withLimits)) ?? chart }
+      : answerOf(run, sides ?? chart));
+  // The legend of the sides' charts already describes the fault.
+  const fault = sides === null ? onlyFaultText(run.events) : null;
+  const { header, rest, caveats } = firstScreen(run, { ...answer, tiles, fault });
   const unlessFirst = (figure: Html | null): Html | null => (figure === answer.figure ? null : figure);
   // Without periods, the overview has this table.
   const modes = scope === null || periodsOf(samples).length === 0 ? null : readModes(samples, verdict, scope);
@@ -152,12 +155,18 @@ function styleOf({ all, liveness }: Incidents, lanes: readonly Lane[]): string {
   return `${RUN_STYLE}${PANEL_STYLE}${incidents}:root { --lane-names: ${gutter}px; }`;
 }
 
-/** The picture of a pass; null if no request was measured. */
+/** The charts of the faults' sides, if the page opens on them. */
+function sidesOf(run: RunFiles, axis: Axis, isGoingWell: boolean): Html | null {
+  if (isGoingWell) return run.scope === null || limitsGrowth(run.verdict) ? null : leadPanels(run, axis);
+  const featured = decisiveOnSides(run.verdict, run.samples);
+  return featured === null ? null : leadPanels(run, axis, featured);
+}
+
+/** The picture of any other pass; null if no request was measured. */
 function summaryOf(run: RunFiles, axis: Axis, plots: readonly Plot[]): Html | null {
   if (run.scope === null) return null;
-  const panels = limitsGrowth(run.verdict) ? null : leadPanels(run, axis);
   const from = run.charted.buckets[0]?.startNs ?? axis.from;
-  return panels ?? plotGroup({ ...axis, id: "summary", from }, summaryPlots(run.verdict, plots), { compact: true });
+  return plotGroup({ ...axis, id: "summary", from }, summaryPlots(run.verdict, plots), { compact: true });
 }
 
 /** What a run shows first if it did not pass, but has no violation or crash. */

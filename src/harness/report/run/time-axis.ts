@@ -25,7 +25,7 @@ export function timeAxis({ events, samples, verdict }: TimedRun): Axis {
     [finding, ...similar]
       .flatMap(({ atNs, shownNs }) => [atNs ?? [], shownNs ?? []].flat())
       .map((at): Mark => {
-        // The incident shows the clearest occurrence, which need not be the first.
+        // The occurrence that the incident shows need not be the first.
         const suffix = at < (exampleNs ?? at) ? " (earlier case)" : "";
         return { at, kind: "alert", label: `${number}. ${clip(title, 60)}${suffix}`, target: id };
       }),

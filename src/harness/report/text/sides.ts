@@ -11,11 +11,18 @@ export const SIDES_LEGEND =
 const NAMED_MAX = 2;
 
 /** Such as "n1, n2". Null if they are too many, or if the faults hit different members. */
-export function hitMembersText(sides: readonly SideSummary[]): string | null {
+function hitMembersText(sides: readonly SideSummary[]): string | null {
   const membersOf = (side: Side): readonly string[] => sides.find(({ name }) => name === side)?.members ?? [];
   const hit = membersOf("hit");
   const changedSides = hit.some((member) => membersOf("others").includes(member));
   return changedSides || hit.length > NAMED_MAX ? null : hit.join(", ");
+}
+
+/** Such as "n1 (hit by the fault)", for a sentence or a legend, whose reader may not know the term "hit" yet. */
+export function hitName(sides: readonly SideSummary[], faults: number): string {
+  const members = hitMembersText(sides);
+  const hit = `hit by ${faults === 1 ? "the" : "a"} fault`;
+  return members === null ? `the members ${hit}` : `${members} (${hit})`;
 }
 
 /** The label of one of `sides` in a table, such as "hit: n1" or "the others". */

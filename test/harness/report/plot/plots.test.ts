@@ -225,9 +225,11 @@ test("the ticks of a few days are dates", () => {
   assert.deepEqual(trend(2).match(/(?<=>)(\d Jan|\d\d:\d\d)(?=<)/g), ["1 Jan", "2 Jan", "3 Jan"]);
 });
 
-test("a burst above the ceiling does not extend the axis", () => {
-  const series = [{ label: "put", colour: "red", points: [[1, 30] as const, [2, 900] as const] }];
+test("a burst above the ceiling does not extend the axis, and gets an arrow", () => {
+  const points = [30, 70, 30, 500, 900, 30].map((rate, i) => [i / 2, rate] as const);
+  const series = [{ label: "put", colour: "red", points }];
   const plot = { id: "rate", title: "rate", kind: "lines", unit: "per-second", series, ceiling: 40 } as const;
   const markup = plotGroup({ id: "time", unit: "time", from: 0, to: 3 }, [plot])?.markup ?? "";
-  assert.equal(markup.match(/(?<=>)\w+\/s(?=<)/g)?.at(-1), "40/s");
+  assert.equal(markup.match(/(?<=px">)\w+\/s(?=<)/g)?.at(-1), "40/s");
+  assert.deepEqual(markup.match(/▲.*?(?=<\/span>)/g), ["▲", "▲<b>900/s</b>"]);
 });

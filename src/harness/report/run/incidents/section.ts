@@ -18,11 +18,12 @@ import { RUN_FILES } from "../../../stored/run-files.ts";
 import type { Section } from "../../document/frame.ts";
 import { type Html, html } from "../../document/html.ts";
 import { wallClockText } from "../../plot/scale.ts";
+import { isStaleLinearizableRead } from "../../text/measured/read-cost.ts";
 import type { Answer } from "../first-screen.ts";
 import { epochOf, leaderMarks, placedBands } from "../time-axis.ts";
 import { followingOptions } from "../verdict-head.ts";
 import { counterexampleFigure, REASON_MAX_CHARACTERS } from "./counterexample.ts";
-import type { IncidentDetails, Incidents } from "./details.ts";
+import type { IncidentDetails, Incidents, Proof } from "./details.ts";
 import { divergenceFigure } from "./divergence.ts";
 import { findingText, incidentLinks } from "./finding-text.ts";
 import { checkLabel, harmOfIncident, type Incident } from "./incidents.ts";
@@ -78,8 +79,8 @@ function partsOf(run: IncidentContext, incidents: Incidents, detailed: number, s
   const articles = entries.map((entry) => {
     const context = contextOf(run, incidents, entry, entry !== first);
     return entry === first
-      ? html`<article class="incident"><h3>${entry.number}. ${clip(entry.title, 80)} <a class="soft" href="#${entry.id}">continued from the top</a></h3>${context}</article>\n`
-      : html`<article class="incident" id="${entry.id}">${proofOf(run, entry, share)}${context}</article>\n`;
+      ? html`<article class="incident"><h3>${headingText(entry)} <a class="soft" href="#${entry.id}">continued from the top</a></h3>${context}</article>\n`
+      : html`<article class="incident" id="${entry.id}"><h3>${headingText(entry)}</h3>${proofOf(run, entry, share)}${context}</article>\n`;
   });
   const body = html`${problems.map((text) => html`<p class="warning">${text}.</p>`)}
 ${storageArticles(incidents)}${articles}${listed(all.slice(detailed))}`;
@@ -87,7 +88,7 @@ ${storageArticles(incidents)}${articles}${listed(all.slice(detailed))}`;
   if (divergence !== undefined) return { lead: divergenceLead(run, incidents, divergence), section };
   if (first === undefined) return { lead: null, section };
   const others = all.filter(({ id }) => id !== first.id);
-  const figure = html`<article class="incident" id="${first.id}">${proofOf(run, first, share)}</article>
+  const figure = html`<article class="incident" id="${first.id}"><h3>${headingText(first, false)}</h3>${proofOf(run, first, share)}</article>
 ${others.length === 0 ? null : html`<p>Also found: ${incidentLinks(others)}</p>`}`;
   return { lead: { figure, replacesProof: true, shrink: shrinkCommand(run, folder, first) }, section };
 }
@@ -127,7 +128,8 @@ type Entry = Incident & IncidentDetails;
 
 /** What happened: a violation's counterexample, a sanitizer's report, or a crashed member's last lines. */
 function proofOf(run: IncidentContext, entry: Entry, share: number): Html {
-  const { id, finding, proof, surroundings, logged } = entry;
+  const { id, finding, surroundings, logged } = entry;
+  const proof = withReadMode(entry);
   const lastLines = logged?.lines ?? entry.lastLines ?? [];
   const hint = finding.deviation === undefined ? null : html`<p>${deviationHint(finding.deviation)}</p>`;
   const around = {
@@ -135,12 +137,20 @@ function proofOf(run: IncidentContext, entry: Entry, share: number): Html {
     marks: leaderMarks(run.events),
     epochMs: epochOf(run.samples),
   };
-  return html`${heading(entry)}
-${isShownWithoutText(entry, run.verdict) ? null : html`<p>${findingText(finding, proof.steps.length === 0, 2000)}</p>`}
+  return html`${isShownWithoutText(entry, run.verdict) ? null : html`<p>${findingText(finding, proof.steps.length === 0, 2000)}</p>`}
 ${breakdown(finding, run.events)}${hint}${blameCaveat(entry, run.verdict)}
 ${lastLines.length === 0 ? null : html`<pre class="log" tabindex="0">${lastLines.join("\n")}</pre>`}
 ${proof.steps.length === 0 ? null : counterexampleFigure(proof, around)}
 ${surroundings === null ? null : surroundingsPlot(`${id}-surroundings`, proof, surroundings, around, share)}`;
+}
+
+/** A step names only the serializable mode, but it is the linearizable mode that makes a stale read wrong. */
+function withReadMode({ check, finding, proof }: Entry): Proof {
+  if (!isStaleLinearizableRead(check, finding)) return proof;
+  const steps = proof.steps.map((step, i) =>
+    i === proof.conflict?.wrong ? { ...step, request: `linearizable ${step.request}` } : step,
+  );
+  return { ...proof, steps };
 }
 
 /** Whether the finding's sentence would only repeat its counterexample or the page's heading. */
@@ -167,13 +177,14 @@ export function livenessLogs({ samples }: IncidentContext, { liveness }: Inciden
   return excerpt ? html`<article class="incident">${excerpt}</article>` : null;
 }
 
-function heading({ number, title, check, finding, atNs }: Incident): Html {
+/** The rule's name matters only to a reader who goes on to debug, so the first screen leaves it out. */
+function headingText({ number, title, check, finding, atNs }: Incident, withRule = true): Html {
   const facts = [
     ...(check === null ? [] : [checkLabel(check)]),
-    ...(finding.rule === undefined ? [] : [`rule ${finding.rule}`]),
+    ...(finding.rule === undefined || !withRule ? [] : [`rule ${finding.rule}`]),
     ...(atNs === null ? [] : [`at ${formatTimestamp(atNs)}`]),
   ];
-  return html`<h3>${number}. ${clip(title, 80)} <span class="soft">${clip(facts.join(" · "), 200)}</span></h3>`;
+  return html`${number}. ${clip(title, 80)} <span class="soft">${clip(facts.join(" · "), 200)}</span>`;
 }
 
 /** When, how often and where: "This is the first of 9, and came 1.3 s after partition-n3 healed. By member: n3 9." */
@@ -186,7 +197,7 @@ function breakdown({ count = 1, byMember = {}, atNs, shownNs }: Finding, events:
   const which =
     shownNs === undefined || atNs === null
       ? html`first of ${total}${after && html`, and came ${after}`}`
-      : html`clearest of ${total}; the first was at ${formatTimestamp(atNs)}${after && html`, ${after}`}`;
+      : html`earliest with an old value, and need not be the worst of the ${total}. The first had only an old revision, and came at ${formatTimestamp(atNs)}${after && html`, ${after}`}`;
   const members = Object.entries(byMember)
     .sort((a, b) => b[1] - a[1])
     .map(([member, times]) => `${clip(member, 60)} ${formatCount(times)}`);

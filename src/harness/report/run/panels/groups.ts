@@ -6,7 +6,7 @@ import { membersAfter } from "../../../model/membership.ts";
 import type { Side } from "../../../model/sides.ts";
 import type { StoredRun } from "../../../model/stored-run.ts";
 import type { LegendKey } from "../../plot/model.ts";
-import { sideLabel } from "../../text/sides.ts";
+import { hitName, SIDE_NAMES } from "../../text/sides.ts";
 
 const COLOURS: Readonly<Record<Side, string>> = { hit: "var(--fault)", others: "var(--heat)" };
 const ALL_MEMBERS = "all members";
@@ -54,8 +54,9 @@ export function memberGroups({ plan, events, samples, charted }: StoredRun): rea
   };
   const areFixed = all.length === placed.length;
   const isPooled = (span: Span): boolean => lacksSides(recentIn(span));
+  const faults = new Set(intervals.flatMap((one) => one.faults)).size;
   const ofSides = sides.map(({ name, members }) => ({
-    label: sideLabel(name, sides),
+    label: name === "hit" ? hitName(sides, faults) : SIDE_NAMES[name],
     colour: COLOURS[name],
     membersIn: (span: Span) => {
       if (isPooled(span)) return [];

@@ -8,7 +8,7 @@ import { type Html, html } from "../../document/html.ts";
 import { keysOf } from "../../plot/draw.ts";
 import { plotGroup } from "../../plot/figure.ts";
 import { overlaps } from "../../plot/layer.ts";
-import type { Axis, LinePlot } from "../../plot/model.ts";
+import type { Axis, Band, LinePlot } from "../../plot/model.ts";
 import type { Featured } from "../lead-plots.ts";
 import { classesOf, WATCH_LABEL } from "../periods.ts";
 import { faultBands } from "../time-axis.ts";
@@ -113,15 +113,7 @@ function panelsOf(run: StoredRun, whole: Axis, featured?: string): Panels | null
   const faults = faultBands(events, samples.durationNs).filter((band) => overlaps(band, axis));
   return {
     axis,
-    legend: legendOf(
-      groups,
-      axis,
-      faultsText(
-        faults.map(({ label }) => label),
-        events,
-      ),
-      faults.length,
-    ),
+    legend: legendOf(groups, axis, onlyFaultText(events) ?? faultNames(faults), faults.length),
     requests: shownClasses([...classes]).map((name) => ({ name, plots: classPlots(name, timeline, groups, spans) })),
     watches: deliveryPlots(timeline, groups, spans),
   };
@@ -139,13 +131,16 @@ function latencyRange(plots: readonly LinePlot[]): readonly number[] {
   return values.length === 0 ? [] : [Math.min(...values), Math.max(...values)];
 }
 
-/** A single fault is described, because its name need not say what it did. */
-function faultsText(labels: readonly string[], events: StoredRun["events"]): string {
+/** What the run's only fault did, which its name need not say. Null if the run had none, or several. */
+export function onlyFaultText(events: StoredRun["events"]): string | null {
   const [only, ...others] = events.filter((event) => event.kind === "fault-injected");
-  if (only !== undefined && others.length === 0 && only.description !== "")
-    return clip(`${only.fault}: ${only.description}`, DESCRIPTION_MAX_CHARACTERS);
-  const names = [...new Set(labels)].map((name) => clip(name, NAME_MAX_CHARACTERS));
-  return names.length > NAMED_FAULTS_MAX ? plural(labels.length, "fault") : names.join(", ");
+  if (only === undefined || others.length > 0 || only.description === "") return null;
+  return clip(`${only.fault}: ${only.description}`, DESCRIPTION_MAX_CHARACTERS);
+}
+
+function faultNames(faults: readonly Band[]): string {
+  const names = [...new Set(faults.map(({ label }) => label))].map((name) => clip(name, NAME_MAX_CHARACTERS));
+  return names.length > NAMED_FAULTS_MAX ? plural(faults.length, "fault") : names.join(", ");
 }
 
 /** One legend for all panels, which are too narrow for labels of their own. */

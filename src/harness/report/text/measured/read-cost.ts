@@ -5,7 +5,7 @@ import { type CaveatName, caveatOf } from "../../../model/caveats.ts";
 import { capitalize, formatDuration } from "../../../model/format.ts";
 import type { OperationClass } from "../../../model/operations.ts";
 import type { ClassSummary, IntervalSummary, Samples } from "../../../model/samples.ts";
-import type { Finding, Verdict } from "../../../model/verdict.ts";
+import type { CheckResult, Finding, Verdict } from "../../../model/verdict.ts";
 import { onlyClassOf } from "../comparison.ts";
 import { peakText } from "../limit.ts";
 import { type Baseline, errorsOf, type Measured } from "./periods.ts";
@@ -31,9 +31,7 @@ export function readCostText(baseline: Baseline | null, samples: Samples, verdic
   const [firstNs, secondNs] = reads.map(({ latency }) => latency.p50Ns) as [number, number?];
   const median = `${strict === undefined ? other : subject} took ${formatDuration(firstNs)} at the median`;
   const text = secondNs === undefined ? median : `${median}, ${differenceText(firstNs, secondNs)} ${other}`;
-  const cause = doubtOf(summary, reads);
-  const caveat = cause === null ? "" : `; that may be too high, because ${caveatOf(cause, "").cause}`;
-  return capitalize(`${when === null ? "" : `${when}, `}${text}${caveat}`);
+  return capitalize(`${when === null ? "" : `${when}, `}${text}${doubtText(summary, reads)}`);
 }
 
 /** Whether the run measured nothing but one closed loop of each read mode. */
@@ -57,8 +55,11 @@ function peaksText(samples: Samples, promise: string): string {
 
 /** The findings in which a linearizable read returned an old value. */
 export function staleReads({ checks }: Verdict): readonly Finding[] {
-  const findings = checks.flatMap(({ check, findings }) => (check === "linearizable" ? findings : []));
-  return findings.filter((finding) => finding.class === "stale read");
+  return checks.flatMap((check) => check.findings.filter((finding) => isStaleLinearizableRead(check, finding)));
+}
+
+export function isStaleLinearizableRead(check: CheckResult | null, finding: Finding): boolean {
+  return check?.check === "linearizable" && finding.class === "stale read";
 }
 
 function differenceText(ns: number, otherNs: number): string {
@@ -67,10 +68,20 @@ function differenceText(ns: number, otherNs: number): string {
   return `against ${formatDuration(otherNs)} for`;
 }
 
-function doubtOf(summary: Measured, reads: readonly ClassSummary[]): CaveatName | null {
-  if (isInterval(summary) && wasLimitedByHost(summary)) return "host-stall";
-  if (isInterval(summary) && usedAllCores(summary)) return "all-cores";
-  return reads.some(({ latency }) => latency.indicative?.includes("p50")) ? "generator-late" : null;
+/** The clause that says which of the medians of `reads` may be too high. Empty if none is in doubt. */
+function doubtText(summary: Measured, reads: readonly ClassSummary[]): string {
+  const ofHost = hostDoubtOf(summary);
+  const [first, second] = reads.filter(({ latency }) => ofHost !== null || latency.indicative?.includes("p50"));
+  if (first === undefined) return "";
+  const mode = first.class === "get-linearizable" ? "linearizable" : "serializable";
+  const which = reads.length === 1 ? "that" : second === undefined ? `the ${mode} median` : "both medians";
+  return `; ${which} may be too high, because ${caveatOf(ofHost ?? "generator-late", "").cause}`;
+}
+
+function hostDoubtOf(summary: Measured): CaveatName | null {
+  if (!isInterval(summary)) return null;
+  if (wasLimitedByHost(summary)) return "host-stall";
+  return usedAllCores(summary) ? "all-cores" : null;
 }
 
 function isInterval(summary: Measured): summary is IntervalSummary {

@@ -5,7 +5,7 @@ import { OPERATIONS, type OperationClass } from "../../../model/operations.ts";
 import type { ClassSummary, Samples, SideSummary } from "../../../model/samples.ts";
 import type { Verdict } from "../../../model/verdict.ts";
 import { isUnavailable, silenceText } from "../requests.ts";
-import { hitMembersText, SIDE_NAMES } from "../sides.ts";
+import { hitName, SIDE_NAMES } from "../sides.ts";
 import {
   ALL_OF,
   type Baseline,
@@ -40,14 +40,19 @@ interface Service {
 }
 
 /** Null if the period had no reads, writes or watches. */
-export function faultServiceText(period: FaultPeriod, { initialMembers }: Samples, verdict: Verdict): string | null {
-  const { when, summary } = period;
+export function faultServiceText(period: FaultPeriod, samples: Samples, verdict: Verdict): string | null {
+  const { when, summary, faults } = period;
+  const { initialMembers, overview } = samples;
+  const hadPause = overview?.faultOutages.some(({ fault }) => faults.includes(fault)) === true;
   const [hit, others] = (["hit", "others"] as const).map((name) => summary.sides?.find((side) => side.name === name));
   const servicesOn = (side?: SideSummary): readonly Service[] => servicesOf(period, side, verdict);
   // The load may have gone to only one of the sides.
   const clauses = [
-    hit && serviceText(hitName(hit, summary.sides ?? []), servicesOn(hit)),
-    others && (hit?.classes.length ? othersText(others, servicesOn(others)) : serviceText(NOT_HIT, servicesOn(others))),
+    hit && serviceText(hitName(summary.sides ?? [], faults.length), servicesOn(hit)),
+    others &&
+      (hit?.classes.length
+        ? othersText(others, servicesOn(others), hadPause)
+        : serviceText(NOT_HIT, servicesOn(others))),
     summary.sides === undefined &&
       serviceText(initialMembers?.length === 1 ? "the member" : "the members", servicesOn()),
   ].filter((text) => typeof text === "string");
@@ -63,11 +68,6 @@ export function calmServiceText(baseline: Baseline | null, { staleness }: Verdic
     ...(deliveryNs === null ? [] : [`a put reached its watchers in ${formatDuration(deliveryNs)} at the median`]),
   ];
   return clauses.length === 0 ? null : capitalize(clauses.join(", and "));
-}
-
-function hitName(hit: SideSummary, sides: readonly SideSummary[]): string {
-  const names = hitMembersText(sides) === null ? "" : ` ${ALL_OF.format(hit.members)}`;
-  return `the hit ${hit.members.length === 1 ? "member" : "members"}${names}`;
 }
 
 /** What stopped and what did not. If nothing stopped, the fault can only show in the medians. */
@@ -92,12 +92,16 @@ function serviceText(who: string, services: readonly Service[]): string | null {
   return `${who} served ${listed(timed)}`;
 }
 
-/** Beside the hit members, the others need few words, unless some of their service stopped too. */
-function othersText({ classes }: SideSummary, services: readonly Service[]): string | null {
+/**
+ * Beside the hit members, the others need few words, unless some of their service stopped too. `hadPause` says that
+ * writes paused on all members, as the next sentence will tell.
+ */
+function othersText({ classes }: SideSummary, services: readonly Service[], hadPause: boolean): string | null {
   if (services.length === 0 || services.some(({ isStopped }) => isStopped))
     return serviceText(SIDE_NAMES.others, services);
-  const [failed] = errorRemarks(classes, " of their requests");
-  return `${SIDE_NAMES.others} kept serving${failed === undefined ? "" : ` (${failed})`}`;
+  const [failed] = errorRemarks(classes, " of requests");
+  const service = hadPause ? "served, apart from a pause" : "kept serving";
+  return `${SIDE_NAMES.others} ${service}${failed === undefined ? "" : ` (${failed})`}`;
 }
 
 /** On one side, or on all members. */
