@@ -169,7 +169,12 @@ export interface SuiteEntry {
    * present, though empty, if that plan has only thresholds.
    */
   readonly noisyFigures?: readonly SuiteMetric[];
-  /** Metrics that the suite names, but for which the run had too few samples. */
+  /**
+   * The metrics that only runs with a stall of the host have measured. They are shown as doubtful, and are not among
+   * `figures`, so that they enter no baseline.
+   */
+  readonly stalledFigures?: readonly SuiteMetric[];
+  /** Metrics that the suite names, but that `figures` lacks, such as for too few samples. */
   readonly unmeasured?: readonly string[];
   /** The suite's list that the plan is in: "plans", "search", "mustFail". */
   readonly part?: string;

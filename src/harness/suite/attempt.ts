@@ -67,6 +67,8 @@ export interface Attempt {
   /** Those of `missed` that no repeat can make up for (wide-misses.ts). Absent if there are none. */
   readonly missedWidely?: readonly string[];
   readonly figures: readonly SuiteMetric[];
+  /** Replaces `figures` if a stall of the host left the run undecided. */
+  readonly stalledFigures?: readonly SuiteMetric[];
   /** What is compared between the builds, if its entry has `comparePrevious` and the run has a result. */
   readonly serviceLevels?: readonly ServiceLevel[];
   /** The result of an entry of `compare`. */

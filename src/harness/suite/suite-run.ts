@@ -212,7 +212,7 @@ export class SuiteRunner {
   /** Applies what the child process does not know: the suite's known failures and baseline thresholds. */
   #withSuiteRules(ended: Attempt): Attempt {
     // A stalled run measured the host, so it is neither compared with a baseline nor part of one.
-    const measured = hasStalled(ended) ? { ...ended, figures: [] } : ended;
+    const measured = hasStalled(ended) ? { ...ended, figures: [], stalledFigures: ended.figures } : ended;
     if (isSelfCheck(ended)) return measured;
     const entry = this.#share.entries.find(
       ({ part, name, target }) =>

@@ -16,7 +16,7 @@ test("a costly request fails for its own case, which alone is profiled and repea
   assert.doesNotMatch(stdout, /put\.syncs/);
   assert.match(JSON.stringify(comparison.outcome.notes), /Left out what neither build reports: allocation/);
   assert.deepEqual(readdirSync(folder).sort(), ["comparison.json", "profiles", "report.html"]);
-  assert.match(readFileSync(join(folder, "report.html"), "utf8"), /The cases that moved.*?<svg.*?user-keepalive/s);
+  assert.match(readFileSync(join(folder, "report.html"), "utf8"), /The cases that changed.*?<svg.*?user-keepalive/s);
 
   // A single member logs and syncs each sequential put once.
   const [{ a }] = comparison.pairs;

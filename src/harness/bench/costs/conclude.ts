@@ -32,7 +32,7 @@ import {
   shownValues,
 } from "./results.ts";
 import { type Both, SIDES } from "./sides.ts";
-import { decideCost, decideImprovement, ratiosOf } from "./verdict.ts";
+import { CONFIRMING_PAIRS, decideCost, decideImprovement, ratiosOf } from "./verdict.ts";
 
 export interface CostFindings {
   readonly names: Both<string>;
@@ -135,7 +135,7 @@ function limitEvidence(result: CostResult, pairs: readonly Pair[]): Evidence {
   const subject = limitSubject(limit);
   if (result.decision === "fail")
     return { subject, kind: "regression", summary: `${capitalize(sentenceOf(result))} (${proof})` };
-  const summary = `Unconfirmed: ${sentenceOf(result)} (${proof})`;
+  const summary = `Too few pairs to decide whether ${sentenceOf(result)} (${proof} so far; a failure needs ${CONFIRMING_PAIRS})`;
   const doubt: Evidence = { subject, kind: "inconclusive", cause: "too-few-runs", summary };
   return isExplainedByStalls(result, pairs) ? waive("stalled-cost", doubt) : doubt;
 }

@@ -53,7 +53,7 @@ export function costDocument(comparison: Comparison, commands: CostCommands): Re
   const isByLimits = outcome.reasons.every(({ subject }) => worse.some(({ limit }) => limitSubject(limit) === subject));
   const rest =
     moved.length > listed.length
-      ? `The report has ${plural(moved.length - listed.length, "more cost")} that moved. `
+      ? `The report has ${plural(moved.length - listed.length, "more cost")} that changed. `
       : "";
   const basis = `${rest}Measured on ${plural(pairs.length, "pair")} of clusters, in ${took}.`;
   const ofListedCases = [...new Set(listed.map(({ costCase }) => costCase))].flatMap((costCase) =>
@@ -77,14 +77,14 @@ export function costDocument(comparison: Comparison, commands: CostCommands): Re
     ...(decisive && { next: stepsFor(decisive, comparison, commands) }),
     page: {
       about: `${run}, ${startedAt}, ${took}${interrupted ? ", interrupted" : ""}`,
-      ...(isByLimits && { proof: [costGrid("The cases that moved", ofListedCases, names)] }),
+      ...(isByLimits && { proof: [costGrid("The cases that changed", ofListedCases, names)] }),
       style: FLAME_STYLE,
     },
     sections: [
       // The head of a page leaves out the details of its reasons, which name the logs.
       { only: ["page"], blocks: (reason?.details ?? []).map((text): Text => ({ text, style: "soft" })) },
       {
-        title: "All that moved",
+        title: "All costs that changed",
         verbose: true,
         folded: true,
         blocks: isByLimits && rest === "" ? [] : [tableOf(moved, names)],
@@ -104,12 +104,12 @@ function titleOf({ kind, caller }: CostCase): string {
 
 function tableOf(results: readonly CostResult[], names: readonly string[]): TextBlock {
   return {
-    columns: [{ title: "case and measure", kind: "name" }, ...names, "ratio", "limit", "result"],
+    columns: [{ title: "case and measure", kind: "name" }, ...names, "change", "limit", "result"],
     rows: results.map((result) => [
       `${result.costCase.name}.${result.measure}`,
       ...shownValues(result),
       ratioText(result.ratio, result.bound),
-      `${result.factor}x`,
+      `${result.factor} times`,
       resultText(result),
     ]),
   };
@@ -117,7 +117,7 @@ function tableOf(results: readonly CostResult[], names: readonly string[]): Text
 
 function resultText({ decision }: CostResult): Text {
   if (decision === "fail") return statusText("FAIL");
-  return decision === "pass" ? { text: "better", style: "good" } : { text: "unconfirmed", style: "warning" };
+  return decision === "pass" ? { text: "better", style: "good" } : { text: "needs more pairs", style: "warning" };
 }
 
 function stepsFor(result: CostResult, comparison: Comparison, { bisect }: CostCommands): readonly NextStep[] {

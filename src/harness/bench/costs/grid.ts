@@ -3,7 +3,7 @@ import { COST_MEASURES } from "../../metrics/cost-measures.ts";
 import { COST_MEASURE_NAMES } from "../../model/costs.ts";
 import { capitalize, plural } from "../../model/format.ts";
 import type { Chart } from "../../report/document/chart.ts";
-import { ratioText } from "../../report/text/cost.ts";
+import { shortRatioText } from "../../report/text/cost.ts";
 import { type CostResult, sentenceOf, shownValues } from "./results.ts";
 
 const CELL = { width: 120, height: 32 } as const;
@@ -48,7 +48,7 @@ export function costGrid(title: string, results: readonly CostResult[], [a, b]: 
 }
 
 function cellOf(result: CostResult): object {
-  const { costCase, measure, decision, ratio, bound, factor, pairs, isImprovement } = result;
+  const { costCase, measure, decision, ratio, factor, pairs, isImprovement } = result;
   const [a, b] = shownValues(result).map((value) => value.replace("bytes", "B"));
   const state = isImprovement ? "better" : decision;
   return {
@@ -56,7 +56,7 @@ function cellOf(result: CostResult): object {
     measure: COST_MEASURES[measure].label,
     a,
     b,
-    ratio: state === "pass" ? "" : ratioText(ratio, bound),
+    ratio: state === "pass" ? "" : shortRatioText(ratio),
     fill: FILLS[state],
     description: `${capitalize(sentenceOf(result))} (${plural(pairs, "pair")}; the limit is ${factor} times)`,
   };

@@ -7,7 +7,7 @@ import { isWellWithin } from "../../metrics/cost-measures.ts";
 import { LARGE } from "../compare/changes.ts";
 import type { Decision, Pair } from "../compare/comparison.ts";
 
-const CONFIRMING_PAIRS = 5;
+export const CONFIRMING_PAIRS = 5;
 /** The most pairs that a decision takes: by then, `CONFIRMING_PAIRS` have exceeded the limit, or most have met it. */
 export const COST_PAIRS_MAX: number = 2 * CONFIRMING_PAIRS - 1;
 

@@ -16,7 +16,7 @@ export function latestMetrics(standings: readonly SuiteStanding[], names: Target
   const tables = standings.flatMap(({ latest, all }) => {
     const rows = names.shorten(baselineRows(all, (series) => `${metricPhrase(series.metric)} (${runSubject(series)})`));
     if (rows.length === 0) return [];
-    const table = (rowsMax: number): readonly Html[] => baselineBlocks(rows, rowsMax).map(blockHtml);
+    const table = (rowsMax: number): readonly Html[] => baselineBlocks(rows, rowsMax, true).map(blockHtml);
     const heading = standings.length === 1 ? null : html`<h3>${latest.suite}</h3>`;
     const hasList = rows.length > BRIEF_ROWS && rows.length <= LISTED_MAX;
     const list = hasList ? html`<details><summary>All metrics</summary>${table(LISTED_MAX)}</details>` : null;

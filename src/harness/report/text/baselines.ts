@@ -3,6 +3,7 @@
 import { DETECTION_RUNS } from "../../metrics/trends/baseline.ts";
 import { type SeriesStanding, seriesSubject, standingsOf } from "../../metrics/trends/standing.ts";
 import { floorOf } from "../../metrics/trends/trends.ts";
+import { caveatNameOf, caveatOf } from "../../model/caveats.ts";
 import { formatChange, formatCount, formatMetric } from "../../model/format.ts";
 import type { SuiteMetric, SuiteRun } from "../../model/suite-run.ts";
 import { median } from "../../stats/median.ts";
@@ -15,6 +16,8 @@ export const BRIEF_ROWS = 10;
 /** A series that cannot detect a change of this size is too coarse to rely on. */
 const COARSE_PERCENT = 20;
 
+const HIDDEN_TITLE = "noise can hide";
+
 /** One metric of one plan on one target. */
 export interface BaselineRow {
   readonly name: string;
@@ -23,7 +26,8 @@ export interface BaselineRow {
   /** In the metric's unit. Null if the series has no earlier value. */
   readonly baseline: number | null;
   readonly detectable: SeriesStanding["detectable"];
-  readonly isIndicative: boolean;
+  /** Why the value may mislead, each as a clause such as "the host stalled". */
+  readonly caveats: readonly string[];
   readonly hasRegressed: boolean;
 }
 
@@ -75,32 +79,53 @@ export function coarseSeriesText(
 
 function rowOf(standing: SeriesStanding, name: string): BaselineRow {
   const { run, series, regression, detectable } = standing;
-  const measured = (run.noisyFigures ?? run.figures).find(({ name }) => name === series.metric);
-  const isNoisy = run.noisyFigures !== undefined;
+  const isOwn = ({ name }: SuiteMetric): boolean => name === series.metric;
+  const stalled = run.stalledFigures?.find(isOwn);
+  const measured = (run.noisyFigures ?? run.figures).find(isOwn) ?? stalled;
+  const leftOut = stalled === undefined ? run.noisyFigures && "other work shared the node" : "the host stalled";
+  const whyLeftOut = leftOut === undefined ? null : `${leftOut}, so the value enters no baseline`;
   return {
     name,
     measured,
     baseline: baselineLevel(standing),
     detectable,
-    isIndicative: measured !== undefined && (isNoisy || measured.caveat !== undefined),
+    caveats: measured === undefined ? [] : whyLeftOut === null ? caveatClauses(measured) : [whyLeftOut],
     hasRegressed: regressedFrom(regression) !== null,
   };
 }
 
-/** The table and its legend. Of more than `rowsMax` rows, it keeps the regressions and then the largest changes. */
-export function baselineBlocks(rows: readonly BaselineRow[], rowsMax: number): readonly TextBlock[] {
+/** What may have distorted a value, each as a clause such as "the load generator was late". */
+export function caveatClauses({ qualifiers = [] }: Pick<SuiteMetric, "qualifiers">): readonly string[] {
+  const clauses = qualifiers.map((qualifier) => {
+    const { cause, effect } = caveatOf(caveatNameOf(qualifier), "");
+    return cause ?? effect.replace(/^./, (letter) => letter.toLowerCase());
+  });
+  return [...new Set(clauses)];
+}
+
+/**
+ * The table and its legend. Of more than `rowsMax` rows, it keeps the regressions and then the largest changes. A row
+ * refers to its caveats by number, unless the table `isWide` enough for their words.
+ */
+export function baselineBlocks(rows: readonly BaselineRow[], rowsMax: number, isWide = false): readonly TextBlock[] {
   if (rows.length === 0) return [];
   const isCut = rows.length > rowsMax;
   const shown = isCut ? rows.toSorted(byImportance).slice(0, rowsMax) : rows;
   const which = rows.some((row) => ratioOf(row) !== null) ? "that moved most" : "that are listed first";
   const canDetect = shown.some(({ detectable }) => detectable !== null);
+  const caveats = [...new Set(shown.flatMap((row) => row.caveats))];
+  const isNumbered = !isWide && caveats.length > 1;
+  const hasColumn = isNumbered || (isWide && caveats.length > 0);
+  const legend = caveats.map((clause, i) => (isNumbered ? `(${i + 1}) ${clause}` : clause)).join("; ");
+  const caveatCell = (row: BaselineRow): Text => ({
+    text: row.caveats.map((clause) => (isWide ? clause : `(${caveats.indexOf(clause) + 1})`)).join(isWide ? "; " : " "),
+    style: "soft",
+  });
   const notes = [
     isCut ? `These are the ${rowsMax} of ${formatCount(rows.length)} metrics ${which}.` : "",
-    shown.some(({ isIndicative }) => isIndicative)
-      ? `${MARK} marks a value that the load generator or the host may have distorted.`
-      : "",
+    caveats.length === 0 || isWide ? "" : `${MARK} marks a value that may be distorted: ${legend}.`,
     canDetect
-      ? `"detects" is the smallest lasting change that ${DETECTION_RUNS} suite runs are likely to confirm.`
+      ? `"${HIDDEN_TITLE}" is the size below which ${DETECTION_RUNS} suite runs may fail to confirm a lasting change.`
       : "",
   ];
   const columns = [
@@ -108,14 +133,22 @@ export function baselineBlocks(rows: readonly BaselineRow[], rowsMax: number): r
     "value",
     "baseline",
     "change",
-    ...(canDetect ? ["detects"] : []),
+    ...(canDetect ? [HIDDEN_TITLE] : []),
+    ...(hasColumn ? [isWide ? ({ title: "caveat", kind: "text" } as const) : "caveat"] : []),
   ];
-  const cells = shown.map((row) => (canDetect ? [...cellsOf(row), detectableText(row)] : cellsOf(row)));
+  const cells = shown.map((row) => [
+    ...cellsOf(row),
+    ...(canDetect ? [detectableText(row)] : []),
+    ...(hasColumn ? [caveatCell(row)] : []),
+  ]);
   return [{ columns, rows: cells }, ...notes.filter((note) => note !== "")];
 }
 
+/** For example "12 % rise", "65-fold rise" or "20 % drop". */
 function detectableText({ detectable }: BaselineRow): string {
-  return detectable === null ? "none yet" : formatChange(detectable, 0);
+  if (detectable === null) return "any change";
+  if (detectable >= 2) return `${Number(detectable.toPrecision(2))}-fold rise`;
+  return `${formatChange(detectable, 0).replace(/^[+-]/, "")} ${detectable > 1 ? "rise" : "drop"}`;
 }
 
 function byImportance(a: BaselineRow, b: BaselineRow): number {
@@ -129,9 +162,9 @@ function ratioOf({ measured, baseline }: BaselineRow): number | null {
 }
 
 function cellsOf(row: BaselineRow): readonly Text[] {
-  const { name, measured, baseline, isIndicative, hasRegressed } = row;
+  const { name, measured, baseline, caveats, hasRegressed } = row;
   if (measured === undefined) return [name, "no value", "", ""];
-  const value = `${isIndicative ? MARK : ""}${formatMetric(measured)}`;
+  const value = `${caveats.length > 0 ? MARK : ""}${formatMetric(measured)}`;
   const ratio = ratioOf(row);
   if (baseline === null || ratio === null) return [name, value, "none yet", ""];
   // The margin covers the rounding of the logarithm in which a baseline is kept.

@@ -21,13 +21,19 @@ export function costBlocks(subject: string, { pinned, changes, costs = {} }: Ent
   const moved = changes.filter(hasCostMoved);
   moved.sort((a, b) => Number(b.status === "FAIL") - Number(a.status === "FAIL") || size(b) - size(a));
   const undecided = changes.filter(({ status }) => status === "INCONCLUSIVE").length;
-  const doubt = undecided === 0 ? "" : `, with ${undecided} undecided`;
-  const caption = `${subject}: ${moved.length} of ${plural(measured, "cost")} moved against the previous build, ${buildText(pinned.build)}${doubt}`;
+  const doubt = undecided === 0 ? "" : `; ${plural(undecided, "needs", "need")} more pairs of runs`;
+  const lower = moved.filter(({ change }) => change < 0).length;
+  const counts = [
+    ...(moved.length === lower ? [] : [`${plural(moved.length - lower, "is", "are")} clearly higher`]),
+    ...(lower === 0 ? [] : [`${plural(lower, "is", "are")} clearly lower`]),
+  ];
+  const finding = counts.join(" and ") || "none is clearly higher or lower";
+  const caption = `${subject}: of ${plural(measured, "measured cost")}, ${finding} than on the previous build, ${buildText(pinned.build)}${doubt}`;
   if (moved.length === 0) return [caption];
   const rows = moved.slice(0, LISTED_COSTS_MAX).map(cellsOf);
   return [
     caption,
-    { columns: [{ title: "metric", kind: "name" }, "ratio", "pairs", "limit", "result"], rows },
+    { columns: [{ title: "metric", kind: "name" }, "change", "pairs", "limit", "result"], rows },
     ...(rows.length === moved.length
       ? []
       : [`The comparison's report has ${plural(moved.length - rows.length, "more cost")}.`]),
@@ -35,8 +41,9 @@ export function costBlocks(subject: string, { pinned, changes, costs = {} }: Ent
 }
 
 function cellsOf(result: PairedChange): readonly Text[] {
-  const { metric, change, bound, pairs, limit } = result;
-  return [metricWords(metric), ratioText(1 + change, bound), String(pairs), `${limit.factor}x`, resultText(result)];
+  const { metric, change, bound, pairs, limit, isImprovement } = result;
+  const verdict: Text = isImprovement ? { text: "better", style: "good" } : resultText(result);
+  return [metricWords(metric), ratioText(1 + change, bound), String(pairs), `${limit.factor} times`, verdict];
 }
 
 /**

@@ -20,7 +20,6 @@ const PREDICATES: Readonly<Record<CostMeasureName, string>> = {
   "open-files": "keeps TIMES as many descriptors open",
 };
 
-const BOUND_SIGNS: Readonly<Record<RatioBound, string>> = { lower: "≥ ", upper: "≤ " };
 const BOUND_WORDS: Readonly<Record<RatioBound, string>> = { lower: "at least ", upper: "at most " };
 
 /** A ratio with the two digits that a few pairs support: "0.21", "1.5", "150". */
@@ -28,9 +27,18 @@ function factorText(ratio: number): string {
   return Number(ratio.toPrecision(2)).toLocaleString("en-US", { maximumSignificantDigits: 2 });
 }
 
-/** A ratio for a table: "1.5x", "≥ 14x". */
+/** A change for a table: "1.5 times", "at least 14 times", "at least 89 % less". */
 export function ratioText(ratio: number, bound?: RatioBound): string {
-  return `${bound === undefined ? "" : BOUND_SIGNS[bound]}${factorText(ratio)}x`;
+  if (Number(ratio.toPrecision(2)) >= 1) return timesText(ratio, bound);
+  // An upper bound of the ratio is a lower bound of the saving.
+  const words = bound === undefined ? "" : BOUND_WORDS[bound === "upper" ? "lower" : "upper"];
+  return `${words}${shortRatioText(ratio).slice(1)} less`;
+}
+
+/** A change for a small cell, beside the two values, which show whether it is only a bound: "1.5x", "-89 %". */
+export function shortRatioText(ratio: number): string {
+  if (Number(ratio.toPrecision(2)) >= 1) return `${factorText(ratio)}x`;
+  return `-${Math.min(99, Math.round(100 * (1 - ratio)))} %`;
 }
 
 /** A ratio for a sentence: "1.5 times", "at least 14 times". */

@@ -5,7 +5,7 @@ import { splitCostMetric } from "../../model/costs.ts";
 import { formatChange, formatPercent, NO_VALUE, plural } from "../../model/format.ts";
 import { type PairedChange, type PairedLimit, runSubject, type SuiteRun } from "../../model/suite-run.ts";
 import type { Text, TextBlock } from "../document/result.ts";
-import { timesText } from "./cost.ts";
+import { ratioText } from "./cost.ts";
 import { costBlocks } from "./cost-changes.ts";
 import { metricWords, resultText } from "./metric-change.ts";
 
@@ -16,7 +16,7 @@ export function signed(share: number): string {
 
 /** A measured change, which for a cost may be only a bound: "+10.2 %", "at least 14 times". */
 export function changeText({ metric, change, bound }: PairedChange): string {
-  return splitCostMetric(metric) === null ? signed(change) : timesText(1 + change, bound);
+  return splitCostMetric(metric) === null ? signed(change) : ratioText(1 + change, bound);
 }
 
 /** For example "+5 %" or "3 times": a percentage or a factor, as the user wrote it. */

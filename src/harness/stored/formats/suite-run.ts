@@ -105,6 +105,7 @@ const entry = z.object({
   broken: texts,
   figures: z.array(SUITE_METRIC),
   noisyFigures: z.array(SUITE_METRIC).optional(),
+  stalledFigures: z.array(SUITE_METRIC).optional(),
   unmeasured: texts.optional(),
   part: text.optional(),
   fingerprint: z.object({ id: text, keys: z.record(text, text), isRevised: z.literal(true).optional() }).optional(),

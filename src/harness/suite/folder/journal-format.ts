@@ -87,6 +87,7 @@ const attempt = z.object({
   missedBeyondTiming: texts.optional(),
   missedWidely: texts.optional(),
   figures: z.array(SUITE_METRIC),
+  stalledFigures: z.array(SUITE_METRIC).optional(),
   serviceLevels: z.array(serviceLevel).optional(),
   comparison: ENTRY_COMPARISON.optional(),
   bisectEnds: z.object({ good: text, bad: text }).optional(),

@@ -268,6 +268,11 @@ function thresholdEvidence(
   const subject = `${runSubject(run)}: ${text}`;
   const measured = run.figures.find(({ name }) => name === metric);
   const repeat = `repeat: ${run.command}`;
+  const stalled = run.stalledFigures?.find(({ name }) => name === metric);
+  if (stalled !== undefined) {
+    const summary = `${subject}: undecided, because the host stalled while ${formatMetric(stalled)} was measured`;
+    return { subject, kind: "inconclusive", cause: "host-stall", summary, details: [repeat] };
+  }
   if (measured === undefined)
     return {
       subject,

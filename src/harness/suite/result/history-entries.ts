@@ -225,6 +225,8 @@ function entryOf(
   const figures = medianMetrics(ended);
   const isNoisy = isTimed(entry) && ended.some((one) => one.isNoisy === true);
   const unmeasured = trackedMetrics(entry).filter((name) => !figures.some((one) => one.name === name));
+  const stalled = medianMetrics(ended.map(({ stalledFigures = [] }) => ({ figures: stalledFigures })));
+  const stalledFigures = stalled.filter(({ name }) => unmeasured.includes(name));
   return {
     plan,
     target,
@@ -245,6 +247,7 @@ function entryOf(
     broken,
     report: reportOf(shown),
     ...(isNoisy ? { figures: [], noisyFigures: figures } : { figures }),
+    ...(stalledFigures.length > 0 && { stalledFigures }),
     ...(isNoisy ? {} : comparisonField(job, shown, facts)),
     ...(unmeasured.length > 0 && !isNoisy ? { unmeasured } : {}),
     tookMs: [...ended, ...superseded].reduce((sum, { tookMs }) => sum + tookMs, 0),

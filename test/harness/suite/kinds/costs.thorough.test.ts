@@ -117,7 +117,7 @@ for (const [title, nights, statuses] of [
 
 test("a quiet night has one line and no chart, stores little, and exports every cost", async (t) => {
   const { text, result, historyBytes, dashboard } = await runNights(t, [{ pairs: 1 }]);
-  assert.match(text, new RegExp(`0 of ${ALL_COSTS.toLocaleString("en-US")} costs moved`));
+  assert.match(text, new RegExp(`of ${ALL_COSTS.toLocaleString("en-US")} measured costs, none is clearly higher`));
   for (const output of [text, resultMarkdown(result), dashboard()]) assert.equal(output.match(COST_TITLES), null);
   assert.ok(historyBytes < 25_000, `${historyBytes} bytes`);
   assert.equal(result.exported.length, ALL_COSTS);
@@ -144,7 +144,7 @@ test("only what moved is listed and charted, and the advice runs only the failed
 
 test("a ratio to a floor is a bound in every output, and its accepting limit has room for a lower floor", async (t) => {
   const { text, result, dashboard } = await runNights(t, [{ ...BAD, floored: CPU }]);
-  assert.match(text, /CPU of a keepalive ≥ 5x/);
+  assert.match(text, /CPU of a keepalive at least 5 times/);
   assert.match(text, /cost\.keepalive\.cpu 50x/);
   assert.match(dashboard(), /<h1>A keepalive takes at least 5 times the CPU/);
   const { value, interval } = result.exported.find(({ name }) => name === CPU);
@@ -223,7 +223,7 @@ test("waiver known-failure stops at the size, the case and the measure of an acc
 
 test("an accepted cost has still moved", async (t) => {
   const { text } = await runNights(t, [{ ...BAD, pairs: 1, limits: [`${CPU} 50x`] }]);
-  assert.match(text, /1 of \d+ costs moved/);
+  assert.match(text, /of \d+ measured costs, 1 is clearly higher than on the previous build/);
 });
 
 test("the printed entries also accept the undecided measures of a failed case, and of no other", async (t) => {

@@ -32,7 +32,7 @@ async function shownAfter(t: TestContext, nights: readonly (readonly object[])[]
 test("a passing suite run shows a metric beside a baseline that leaves out its own value", async (t) => {
   const { result, text, page } = await shownAfter(t, [4, 5, 6, 8].map(p99));
   assert.equal(result.outcome.status, "PASS");
-  assert.match(text, /^put\.steady\.p99 of steady on ts +8\.00 ms +5\.00 ms +\+60 % +[\d.]+ times$/m);
+  assert.match(text, /^put\.steady\.p99 of steady on ts +8\.00 ms +5\.00 ms +\+60 % +[\d.]+-fold rise$/m);
   assert.match(
     text,
     /^So far, the suite cannot detect a change of 20 % in the metric that is compared\swith its history\./m,
@@ -47,9 +47,20 @@ test("a first value has no baseline, and a metric that was not measured keeps it
   assert.match((await shownAfter(t, [p99(5), []])).text, / on ts +no value$/m);
 });
 
+test("each value has its own caveats: by number in the terminal, and in words on the dashboard", async (t) => {
+  const [value] = p99(5);
+  const qualified = (name: string, kind: string) => ({ ...value, name, qualifiers: [{ kind }] });
+  const figures = [value, qualified("put.steady.p50", "generator-late"), qualified("put.steady.max", "warming-up")];
+  const { result, text, page } = await shownAfter(t, [figures]);
+  assert.match(text, /p99 .* 5\.00 ms +none yet\n.*p50 .* ~5\.00 ms .*\(1\)\n.*max .* ~5\.00 ms .*\(2\)\n/);
+  assert.match(text, /\(1\) the load generator was late;\s\(2\)\sthe\smembers were warming up\./);
+  assert.match(page, /median put latency[^|]*\|~5\.00 ms\|none yet\|the load generator was late\|/);
+  assert.equal(result.outcome.status, "PASS");
+});
+
 slowTest("a regression is shown against the baseline from before it", async (t) => {
   const { text } = await shownAfter(t, [5, 5, 5, 5, 5.2, 5.2, 5.2, 40, 40, 40].map(p99));
-  assert.match(text, / on ts +40\.0 ms +5\.00 ms +8\.00 times +\+23 %$/m);
+  assert.match(text, / on ts +40\.0 ms +5\.00 ms +8\.00 times +23 % rise$/m);
 });
 
 test("a metric that stays at zero has not changed", async (t) => {
@@ -64,7 +75,7 @@ test("of many metrics, the last screen has the ten that moved most, and the othe
       value: 20_000 * factorOf(i),
       unit: "per-second",
       better: "higher",
-      caveat: "a lower bound",
+      qualifiers: [{ kind: "lower-bound" }],
     }));
   const { result, text, page } = await shownAfter(t, [night(() => 1), night((i) => 1 + (i % 2 ? -i : i) / 100)]);
   const indexesIn = (shown: string) => [...shown.matchAll(/capac1(\d\d)\b/g)].map(([, index]) => Number(index));
