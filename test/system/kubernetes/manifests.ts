@@ -1,6 +1,5 @@
 /** Loads the Kubernetes manifests, validates them against their schemas, and addresses their fields by JSON pointer. */
 import { readdirSync, readFileSync } from "node:fs";
-import { createRequire } from "node:module";
 import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
 
@@ -30,29 +29,26 @@ export function readManifests(): Manifest[] {
 }
 
 /** Validator packages by apiVersion, generated from Kubernetes' OpenAPI schemas and the Prometheus operator's CRD. */
-const PACKAGES: Readonly<Record<string, string>> = {
-  v1: "kubernetes-models/v1",
-  "apps/v1": "kubernetes-models/apps/v1",
-  "batch/v1": "kubernetes-models/batch/v1",
-  "networking.k8s.io/v1": "kubernetes-models/networking.k8s.io/v1",
-  "policy/v1": "kubernetes-models/policy/v1",
-  "rbac.authorization.k8s.io/v1": "kubernetes-models/rbac.authorization.k8s.io/v1",
-  "monitoring.coreos.com/v1": "@kubernetes-models/prometheus-operator/monitoring.coreos.com/v1",
+const PACKAGES: Readonly<Record<string, Readonly<Record<string, Validator>>>> = {
+  v1: await import("kubernetes-models/v1"),
+  "apps/v1": await import("kubernetes-models/apps/v1"),
+  "batch/v1": await import("kubernetes-models/batch/v1"),
+  "networking.k8s.io/v1": await import("kubernetes-models/networking.k8s.io/v1"),
+  "policy/v1": await import("kubernetes-models/policy/v1"),
+  "rbac.authorization.k8s.io/v1": await import("kubernetes-models/rbac.authorization.k8s.io/v1"),
+  "monitoring.coreos.com/v1": await import("@kubernetes-models/prometheus-operator/monitoring.coreos.com/v1"),
 };
 
 interface Validator {
   readonly prototype: { validate(this: unknown): void };
 }
 
-const require = createRequire(import.meta.url);
-
 /**
  * Returns the manifest's schema violations. The API server rejects unknown fields but the schemas do not. A validator
  * reads every field that it knows, so any field that it did not read is reported as unknown.
  */
 export function schemaProblems(manifest: Manifest): string[] {
-  const name = PACKAGES[manifest.apiVersion];
-  const validator = name === undefined ? undefined : (require(name) as Record<string, Validator>)[manifest.kind];
+  const validator = PACKAGES[manifest.apiVersion]?.[manifest.kind];
   if (validator === undefined) return [`no schema for ${manifest.apiVersion} ${manifest.kind}`];
   const readPaths = new Set<string>();
   try {
