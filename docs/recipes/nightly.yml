@@ -11,21 +11,21 @@ permissions:
 jobs:
   suite:
     runs-on: ubuntu-latest
-    # CHANGE: allow for your builds, plus the suite's budget, plus 15 minutes for a run that hangs.
-    timeout-minutes: 90
+    # CHANGE: allow for your builds, plus the suite's budget, plus 15 minutes for a run that hangs, plus the timeout of
+    # the step "Find the commit".
+    timeout-minutes: 135
     outputs:
       save: ${{ steps.save.outcome }}
     steps:
+      # The list of commits and the bisection need the whole history, and --against needs the tags.
       - uses: actions/checkout@v7
         with: { fetch-depth: 0 }
       - uses: actions/setup-node@v7
         with: { node-version: 26 }
-      # CHANGE: the command that builds your store as bin/etcd. To test published releases, delete this step and the
-      # next, and name the releases in --target and --against below.
-      - run: make build
-      # CHANGE: v1.0.0 to your last release, and `make` as above.
-      - name: Build the previous release
-        run: git worktree add --detach previous v1.0.0 && make -C previous build
+      # faultline builds Go etcd from the clone. CHANGE: if your store has a build procedure of its own, build it and
+      # its last release here, and name the binaries below, as in etcd=./bin/etcd.
+      - uses: actions/setup-go@v7
+        with: { go-version: stable }
       # A hosted runner starts with an empty disk, so the suite's history and dashboard are kept in a branch.
       - name: Restore the history
         id: restore
@@ -33,18 +33,16 @@ jobs:
           mkdir -p reports
           branch=$(git ls-remote --heads origin faultline-history)
           if [ -n "$branch" ]; then
-            git fetch --depth 1 origin faultline-history
+            git fetch origin faultline-history
             git archive --output "$RUNNER_TEMP/history.tar" FETCH_HEAD
             tar -x -f "$RUNNER_TEMP/history.tar" -C reports
           fi
-      # CHANGE: OWNER and COMMIT to the repository and the commit of faultline, and suite.yaml to your suite. If the
-      # suite's `--list` says that an entry needs root, add `root: true` beside `args`. The options --target and
-      # --against override the suite file's `targets` and `against`.
+      # CHANGE: OWNER and COMMIT to the repository and the commit of faultline, suite.yaml to your suite, and v1.0.0 to
+      # your last release. If the suite's `--list` says that an entry needs root, add `root: true` beside `args`.
       - uses: OWNER/faultline/.github/actions/faultline@COMMIT
+        id: suite
         with:
-          args: >-
-            suite suite.yaml --target etcd=./bin/etcd --against etcd=./previous/bin/etcd
-            --new --label ${{ github.sha }}
+          args: suite suite.yaml --target etcd@git:.#HEAD --against etcd@git:.#v1.0.0 --new
       # Each save replaces the only commit of faultline-history. A run on a branch other than the default branch is
       # compared with the saved history, but is not added to it.
       - name: Save the history and the dashboard
@@ -59,6 +57,24 @@ jobs:
           tree=$(git write-tree)
           commit=$(git -c user.name=faultline -c user.email=faultline@example.com commit-tree -m History "$tree")
           git push --force origin "$commit:refs/heads/faultline-history"
+      # The last line of the history is the suite's JSON, which has `bisect` if a failure is new. Its words are quoted
+      # for the action, which splits them without a shell.
+      - name: Read the command for the gravest new failure
+        id: failure
+        if: ${{ !cancelled() && (steps.suite.outputs.exit-code == '1' || steps.suite.outputs.exit-code == '2') }}
+        continue-on-error: true
+        run: >-
+          tail -n 1 reports/history.jsonl |
+          jq -r '.bisect.args // empty | "args=" + (@sh | gsub("[\r\n]"; " "))' >> "$GITHUB_OUTPUT"
+      # Adds the commit to the job's summary, or the range that is left when the budget ends. The verdict stays that of
+      # the suite. CHANGE: OWNER, COMMIT and `root` as above.
+      - name: Find the commit
+        if: ${{ !cancelled() && steps.failure.outputs.args }}
+        continue-on-error: true
+        timeout-minutes: 45
+        uses: OWNER/faultline/.github/actions/faultline@COMMIT
+        with:
+          args: ${{ steps.failure.outputs.args }} --budget 30m
       # The other files of a run folder can contain secrets.
       - uses: actions/upload-artifact@v7
         if: failure()

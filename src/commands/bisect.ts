@@ -2,10 +2,11 @@
 
 import { assert } from "../base/assert.ts";
 import { readLimits } from "../harness/bench/compare/limits.ts";
-import { comparedPhase, NO_COMPARED_PHASE } from "../harness/bench/compare/load.ts";
+import { comparedPhase, MEASURED_MAX_MS, NO_COMPARED_PHASE } from "../harness/bench/compare/load.ts";
 import { readCostLimits } from "../harness/bench/costs/limits.ts";
 import { revisionOfCase, splitCostMetric } from "../harness/model/costs.ts";
 import type { Plan } from "../harness/model/plan.ts";
+import { DURATION_MAX_MS } from "../harness/plan/duration.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
 import type { ResultDocument } from "../harness/report/document/result.ts";
 import { bisect } from "../harness/reproduce/bisect/bisect.ts";
@@ -26,6 +27,7 @@ import { checkOption, longBudgetOption, outOption, RUNTIME, SET, seedOption, tim
 import { outputOptions } from "./shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
 import { enterPrivateNetwork } from "./shared/private-network.ts";
+import { RATE } from "./shared/scale-options.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
 
 const OPTIONS = {
@@ -46,10 +48,15 @@ const OPTIONS = {
     "<limit>",
     "search for a regression instead of a failure. Name the metric and a limit by which --bad is worse than --good, such as 'request.steady.cpu +5%'",
   ),
+  upgradeFrom: option(
+    "<target>",
+    "for a plan with an upgrade: the build on which each run starts, before it is upgraded to the build under test",
+  ),
+  rate: RATE,
   duration: option(
     "<time>",
-    "with --limit: the length of each run's measured phase (default: 20s)",
-    timeBetween(1000, 60_000, "must be between 1s and 1m"),
+    "total duration of the open-loop (fixed-rate) phases, as for `run`. With --limit: the length of each run's measured phase (default: 20s)",
+    timeBetween(1000, DURATION_MAX_MS, "expected 1s to 168h"),
   ),
   keepFaults: toggle(
     "with --limit: keep the plan's latency and packet-loss faults that last for the whole measured phase",
@@ -77,7 +84,28 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
   const plugins = await pluginsOf(options);
   const good = readLaunchedTarget(options.good, plugins.registry.targets, "faultline: --good");
   const bad = readLaunchedTarget(options.bad, plugins.registry.targets, "faultline: --bad");
-  const loaded = await loadPlanFile(options.plan, { ...plugins, runtime, set, seed, target: bad, acceptsCosts: true });
+  const { rate: ratePerSecond, upgradeFrom } = options;
+  if (upgradeFrom !== undefined && limit !== undefined)
+    throw new CommandError("faultline: --upgrade-from does not apply to --limit, which measures without faults");
+  const durationMs = limit === undefined ? options.duration : undefined;
+  const scale = (ratePerSecond ?? durationMs) === undefined ? undefined : { ratePerSecond, durationMs };
+  // Each run replaces the target of the upgrade, so that the plan does not depend on how `--bad` is written.
+  const builds =
+    upgradeFrom === undefined
+      ? { target: bad }
+      : {
+          target: readLaunchedTarget(upgradeFrom, plugins.registry.targets, "faultline: --upgrade-from"),
+          upgradeTo: upgradeFrom,
+        };
+  const loaded = await loadPlanFile(options.plan, {
+    ...plugins,
+    runtime,
+    set,
+    seed,
+    scale,
+    ...builds,
+    acceptsCosts: true,
+  });
   const request = {
     ...loaded,
     good,
@@ -105,14 +133,16 @@ function questionOf(plan: Plan, options: Options): FailureQuestion | RegressionQ
   return limit === undefined ? failureQuestion(plan, options) : regressionQuestion(limit, plan, options);
 }
 
-function failureQuestion(plan: Plan, { plan: source, check, duration, keepFaults }: Options): FailureQuestion {
-  if (duration !== undefined) throw new CommandError("faultline: --duration needs --limit; change a plan with --set");
+function failureQuestion(plan: Plan, { plan: source, check, keepFaults, upgradeFrom }: Options): FailureQuestion {
   if (keepFaults) throw new CommandError("faultline: --keep-faults needs --limit; a failure keeps all of its faults");
   const isRun = recordedTrial(source) !== null;
-  return { failure: isRun ? failureInRun(source, plan, check) : chooseFollowed(source, null, plan, check), check };
+  const failure = isRun ? failureInRun(source, plan, check) : chooseFollowed(source, null, plan, check);
+  return { failure, check, ...(upgradeFrom !== undefined && { isUpgrade: true }) };
 }
 
 function regressionQuestion(text: string, plan: Plan, options: Options): RegressionQuestion {
+  if ((options.duration ?? 0) > MEASURED_MAX_MS)
+    throw new CommandError("faultline: with --limit, --duration must be between 1s and 1m");
   const phase = comparedPhase(plan);
   if (phase === null) throw new CommandError(`${options.plan}: ${NO_COMPARED_PHASE}`);
   const { limits, errors } = readLimits([text], plan, phase);

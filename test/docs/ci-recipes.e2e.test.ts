@@ -24,12 +24,13 @@ import { parse } from "yaml";
 import { eventually, isInstalled } from "../support/etcd-server.ts";
 import { nightlyTest } from "../support/nightly.ts";
 import { readPage } from "./markdown.ts";
-import { readRecipe } from "./recipes.ts";
+import { evaluateExpression, readRecipe } from "./recipes.ts";
 
 interface Step {
   readonly id?: string;
   readonly name?: string;
   readonly if?: string;
+  readonly "continue-on-error"?: boolean;
   readonly run?: string;
   readonly uses?: string;
   readonly with?: { readonly args?: string; readonly path?: string; readonly key?: string };
@@ -167,20 +168,23 @@ function runWorkflow(text: string, cwd: string, actionPath = resolve(ACTION)) {
   };
   const [job] = Object.values(parse(text).jobs) as [{ steps: Step[] }];
   const failures: (number | null)[] = [];
-  const succeeded = new Set<string | undefined>();
+  const steps = Object.fromEntries(job.steps.map(({ id }) => [id, { outcome: "skipped", outputs: {} }]));
+  const functions = { cancelled: () => false, failure: () => failures.length > 0, always: () => true };
+  const evaluate = (expression: string): string =>
+    evaluateExpression(expression, { ...functions, steps, github: { event_name: "schedule", sha: "abc1234" } });
+  const read = (file: string): string => (existsSync(file) ? readFileSync(file, "utf8") : "");
   let log = "";
   for (const step of job.steps) {
-    const needed = /steps\.(\w+)\.outcome == 'success'/.exec(step.if ?? "")?.[1];
-    if (needed === undefined ? failures.length > 0 : !succeeded.has(needed)) continue;
+    if (step.if === undefined ? failures.length > 0 : !evaluate(step.if)) continue;
     const isAction = step.uses === USES_ACTION;
-    const args = step.with?.args?.replace(/\$\{\{ github\.sha \}\}/, "abc1234");
+    const args = step.with?.args?.replaceAll(/\$\{\{.*?\}\}/g, evaluate);
     const variables = isAction ? { ...runner, GITHUB_ACTION_PATH: actionPath, FAULTLINE_ARGS: args } : runner;
     const { status, output } = isAction ? runAction(cwd, variables) : shell(step.run ?? "", cwd, variables);
     log += output;
-    if (status === 0) succeeded.add(step.id);
-    else failures.push(status);
+    const written = [...read(outputs).matchAll(/^(.+?)=(.*)$/gm)].map(([, name, value]) => [name, value]);
+    steps[step.id] = { outcome: status === 0 ? "success" : "failure", outputs: Object.fromEntries(written) };
+    if (status !== 0 && !step["continue-on-error"]) failures.push(status);
   }
-  const read = (file: string): string => (existsSync(file) ? readFileSync(file, "utf8") : "");
   return { failures, log, outputs: read(outputs), summary: read(summary) };
 }
 
@@ -328,8 +332,7 @@ test("cancelling the job interrupts faultline, which stops its cluster, and the 
 nightlyTest("the nightly workflow carries its history from one empty runner to the next", { skip }, () => {
   const suite = "name: mine\nbudget: 5m\nplans: [{ plan: plan.yaml, comparePrevious: true }]\nmustFail: null\n";
   const origin = project("origin", { "plan.yaml": PLAN, "suite.yaml": suite });
-  runOrFail("git tag v1.0.0", origin);
-  const workflow = WORKFLOWS.nightly;
+  const workflow = WORKFLOWS.nightly.replaceAll(/etcd@git:\S+/g, "etcd");
   for (const runner of [cloneOf(origin), cloneOf(origin)]) {
     const { failures, log } = runWorkflow(workflow, runner);
     assert.deepEqual(failures, [], log);
@@ -344,6 +347,30 @@ nightlyTest("the nightly workflow carries its history from one empty runner to t
   runOrFail("git remote set-url origin /nonexistent", offline);
   const { failures, outputs } = runWorkflow(workflow, offline);
   assert.deepEqual([failures.length, outputs], [1, ""]);
+});
+
+test("the nightly workflow passes the suite's bisect command on word for word, and keeps the suite's verdict", {
+  skip: !isInstalled("jq") && "no jq on the PATH",
+}, () => {
+  const folder = project("bisected", {});
+  const plan = '$(touch pwned) `id` it\'s "x".yaml';
+  const args = ["bisect", plan, "--good", "ts@git:.#a", "--bad", "ts@git:.#b"];
+  mkdirSync(join(folder, "reports"));
+  const { steps } = parse(WORKFLOWS.nightly).jobs.suite;
+  const search = steps.slice(steps.findIndex(({ id }) => id === "save") + 1);
+  const after = (exitCode: number, latest: object) => {
+    const lines = [{ bisect: { args: ["bisect", "yesterday"] } }, latest].map((line) => `${JSON.stringify(line)}\n`);
+    writeFileSync(join(folder, "reports/history.jsonl"), lines.join(""));
+    const suite = { id: "suite", run: `echo exit-code=${exitCode} >>"$GITHUB_OUTPUT"; exit ${exitCode}` };
+    return runWorkflow(JSON.stringify({ jobs: { job: { steps: [suite, ...search] } } }), folder);
+  };
+  const { failures, log, summary } = after(2, { bisect: { args } });
+  assert.deepEqual(failures, [2], log);
+  assert.ok(log.includes(plan), log);
+  assert.match(summary, /touch pwned/);
+  assert.ok(!existsSync(join(folder, "pwned")));
+  assert.equal(after(2, {}).log, "", "a failure that is not new is not bisected again");
+  assert.equal(after(64, { bisect: { args } }).log, "", "a suite that did not run has left an earlier night's line");
 });
 
 nightlyTest(

@@ -3,15 +3,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runInNewContext } from "node:vm";
 import { parse } from "yaml";
-import { readRecipe } from "./recipes.ts";
+import { evaluateExpression as evaluate, readRecipe } from "./recipes.ts";
 
 const { suite, dashboard } = parse(readRecipe("nightly.yml")).jobs;
 const push = suite.steps.find(({ run }) => run?.includes("git push"));
-
-/** Evaluates an expression of the workflow. The operators that the workflow uses mean the same in JavaScript. */
-function evaluate(expression: string, context: object) {
-  return runInNewContext(expression.replace(/^\$\{\{(.*)\}\}$/, "$1"), { cancelled: () => false, ...context });
-}
 
 function saves(event: string, ref: string, repository: object = { default_branch: "trunk" }): boolean {
   return evaluate(push.if, {

@@ -1,6 +1,7 @@
 /** Reads the CI recipes that the manual ships as files to copy, and finds the command lines of a recipe. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { runInNewContext } from "node:vm";
 import { parse } from "yaml";
 import type { Block, Example } from "./markdown.ts";
 
@@ -34,6 +35,14 @@ export function recipeCommands({ place, language, text }: Block): readonly Examp
   const throughAction = jobs
     .flatMap(({ steps = [] }) => steps)
     .filter(({ uses }) => uses?.includes("/actions/faultline"))
+    // faultline itself has written a command that comes from an earlier step.
+    .filter((step) => !step.with?.args?.startsWith("${{ steps."))
     .map((step) => `faultline ${step.with?.args?.replaceAll(/\$\{\{.*?\}\}/g, "VALUE")}`);
   return [...installed, ...throughAction].map((command) => ({ place, text: command }));
+}
+
+/** Evaluates an expression of a workflow. The operators that the recipes use mean the same in JavaScript. */
+export function evaluateExpression(expression: string, context: object) {
+  const script = expression.replace(/^\$\{\{(.*)\}\}$/, "$1").replaceAll(".exit-code", '["exit-code"]');
+  return runInNewContext(script, { cancelled: () => false, ...context });
 }

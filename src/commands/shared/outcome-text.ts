@@ -107,6 +107,7 @@ function footerLines(
   return [
     ...next.flatMap((step, i) => [
       ...hanging((i === 0 ? "next" : "").padEnd(nameWidth), step.text, width),
+      ...(step.details ?? []).map((line) => `${" ".repeat(nameWidth)}  ${line}`),
       ...(step.command === undefined || isListed(step.command)
         ? []
         : step.command.split("\n").map((line) => `${" ".repeat(nameWidth)}  ${line}`)),

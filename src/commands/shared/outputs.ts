@@ -207,7 +207,7 @@ function writeFiles(summary: ResultDocument, { junit, markdown, bencher, perfdas
   const { exported = [] } = summary;
   return [
     // CI systems follow a test case by its name, so JUnit keeps whole targets.
-    ...(junit === undefined ? [] : write(junit, junitOf(summary.name, withCommand(summary)))),
+    ...(junit === undefined ? [] : write(junit, junitOf(summary.name, withCommand(summary), summary.stepsOfFailures))),
     ...(markdown === undefined ? [] : write(markdown, resultMarkdown(summary))),
     ...(bencher === undefined ? [] : write(bencher, bencherJson(exported))),
     ...(perfdash === undefined ? [] : write(perfdash, perfdashJson(exported))),

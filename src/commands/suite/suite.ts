@@ -14,6 +14,7 @@ import { isGranted } from "../../harness/suite/access.ts";
 import type { Attempt } from "../../harness/suite/attempt.ts";
 import { PARTIAL_FOLDER, withOnly } from "../../harness/suite/file/partial.ts";
 import { loadSuite } from "../../harness/suite/load.ts";
+import { gitRepositories } from "../../harness/suite/onset/repositories.ts";
 import { suiteRunResult } from "../../harness/suite/result/outputs.ts";
 import { runSuiteInPods } from "../../harness/suite/run/fan-out.ts";
 import { probeHost } from "../../harness/suite/run/host-probes.ts";
@@ -134,6 +135,11 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
       startOver: options.new === true,
       version: faultlineVersion(),
       program: programText(),
+      repositories: gitRepositories({
+        environment: context.environment,
+        log: (text) => context.progress.log(text),
+        signal: context.interruption.signal,
+      }),
       ...context,
     };
     const suiteRun = isInPods

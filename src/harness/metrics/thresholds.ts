@@ -176,6 +176,17 @@ function placeHintFor({ place, where }: MetricName, known: KnownMetrics): string
   return `${sides}; the members and sites are ${places.filter((name) => !isSide(name)).join(", ")}`;
 }
 
+/** Writes a limit so that `limitOf` reads it, to three digits. */
+export function limitAsWritten(limit: number, unit: MetricUnit): string {
+  if (isSlopeUnit(unit)) return `${limitAsWritten(limit, SLOPE_UNITS[unit])}/h`;
+  const digits = (value: number): string =>
+    value.toLocaleString("en-US", { maximumSignificantDigits: 3, useGrouping: false });
+  if (unit === "ns") return `${digits(limit / 1e6)}ms`;
+  if (unit === "share") return `${digits(limit * 100)}%`;
+  if (unit === "per-second") return `${digits(limit)}/s`;
+  return `${Math.ceil(limit)}${unit === "bytes" ? "B" : ""}`;
+}
+
 function limitOf(text: string, unit: MetricUnit): number | string {
   if (isSlopeUnit(unit)) return slopeLimitOf(text, unit);
   switch (unit) {

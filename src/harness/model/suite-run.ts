@@ -6,6 +6,7 @@ import { type BuildIdentity, type BuildOrigin, buildText } from "./build.ts";
 import type { RatioBound } from "./costs.ts";
 import type { PlanChange } from "./fit.ts";
 import type { MetricUnit } from "./metric.ts";
+import type { BisectCommands, CommitLog, Onset, SlowerFunction, SuiteBisection } from "./onset.ts";
 import { type Evidence, leadingReason, type Outcome } from "./outcome.ts";
 import type { NetworkPath } from "./proxies.ts";
 import type { ValueQualifier } from "./qualifiers.ts";
@@ -48,6 +49,12 @@ export interface SuiteRun {
    * The suite's rules for regressions. They are recorded because `merge` applies them without reading the suite file.
    */
   readonly gate?: HistoryGate;
+  /** The commit of each target that is built from git, unless one of its entries has a `build`. */
+  readonly commits?: Readonly<Record<string, string>>;
+  /** Only in a shard: the commits from which `merge` takes those behind a failure. */
+  readonly commitLogs?: readonly CommitLog[];
+  /** Absent unless a failure is new, and `bisect` can follow it. */
+  readonly bisect?: SuiteBisection;
 }
 
 /** One of `of` machines that share a suite run; `index` starts at 1. */
@@ -91,6 +98,11 @@ export interface BaselineThreshold extends Pick<Threshold, "text" | "comparison"
   readonly metric: string;
   /** The limit is the baseline times this. */
   readonly factor: number;
+}
+
+/** The subject of a baseline threshold's evidence. */
+export function baselineSubject(run: SuiteEntry, { text }: BaselineThreshold): string {
+  return `${runSubject(run)}: ${text}`;
 }
 
 /**
@@ -195,6 +207,10 @@ export interface SuiteEntry {
   readonly isTolerable?: true;
   /** Set for a path or checkout that ran. Absent in the releases that kept a separate series for each such target. */
   readonly isReplaceable?: true;
+  /** For a target that is built from git, if the entry has failed or tracks metrics. */
+  readonly bisect?: BisectCommands;
+  /** For such a target: when the entry's failures began, the gravest first. Absent in a shard. */
+  readonly onsets?: readonly Onset[];
 }
 
 /** An attempt that a retry has replaced. Its evidence is among that of its entry. */
@@ -241,6 +257,8 @@ export interface EntryComparison {
   readonly newPin?: string;
   /** Set if the comparison's report shows a profiled pair of runs. */
   readonly isProfiled?: true;
+  /** The function that grew the most in that pair. Absent if none grew by more than the sampling error. */
+  readonly slowerFunction?: SlowerFunction;
   /** The budget that `PAIRS_MAX` pairs would need on this host. Absent for costs. */
   readonly fullBudgetMs?: number;
 }

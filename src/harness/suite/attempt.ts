@@ -60,6 +60,8 @@ export interface Attempt {
   readonly earlyEnds?: readonly EarlyEnding[];
   /** The `failures` of a hunt's evidence by subject, for other readers of the journal. Not lists up to 4da1c54c. */
   readonly causes?: Readonly<Record<string, TrialProblem | readonly TrialProblem[]>>;
+  /** For a hunt, and for a comparison's safety run: the folder of a run with each failure that is not waived. */
+  readonly findings?: readonly { readonly failure: Failure; readonly folder: string }[];
   /** Missed thresholds, as they were written. */
   readonly missed: readonly string[];
   /** Those of `missed` that a slow host cannot explain. Absent if there are none. */

@@ -19,6 +19,8 @@ import { addAttempt, addProbe, releaseOwnership } from "./folder/journal.ts";
 import { compressData, pruneSuiteRuns } from "./folder/retention.ts";
 import { leftOutBugEvidence, withBugPlansShuffled } from "./kinds/bug-plans.ts";
 import { entryKind, isSelfCheck, keepsFolder, kindOfRun, withKnown } from "./kinds/catalogue.ts";
+import { withOnsets } from "./onset/onsets.ts";
+import { commitLogs, type Repositories, unreportedCommits } from "./onset/repositories.ts";
 import { withPreviousFailures } from "./previous/previous-failures.ts";
 import { referenceProbeName } from "./reference.ts";
 import { historyEvidence, missedAgainstBaseline } from "./result/against-history.ts";
@@ -59,23 +61,24 @@ export async function runSuite(options: SuiteRunOptions): Promise<DecidedSuiteRu
     options.progress.end();
     releaseOwnership(join(options.reportsDir, opened.name));
   }
-  return concludeSuiteRun(runner.result(), options, [], []);
+  return await concludeSuiteRun(runner.result(), options, [], []);
 }
 
 /**
  * Decides a suite run's outcome, and appends it to the history unless it was interrupted. `expected` and `evidence`
  * concern the suite run as a whole.
  */
-export function concludeSuiteRun(
+export async function concludeSuiteRun(
   current: ReturnType<SuiteRunner["result"]>,
-  { reportsDir, baselineDir = reportsDir, interruption, suite, shard, progress }: Omit<SuiteRunOptions, "run">,
+  options: Omit<SuiteRunOptions, "run">,
   expected: readonly string[],
   evidence: readonly Evidence[],
-): DecidedSuiteRun {
+): Promise<DecidedSuiteRun> {
+  const { reportsDir, baselineDir = reportsDir, interruption, suite, shard, progress, repositories } = options;
   const { by } = interruption;
   // A shard is not compared with the history here; `merge` does that for all shards together.
-  const ofHistory =
-    by !== null || shard.of > 1 ? [] : historyEvidence(current, current.gate, readSuiteHistory(baselineDir).suiteRuns);
+  const history = by !== null || shard.of > 1 ? null : readSuiteHistory(baselineDir).suiteRuns;
+  const ofHistory = history === null ? [] : historyEvidence(current, current.gate, history);
   const conceded = (suite.concessions ?? []).map(
     (summary): Evidence => ({ subject: CONCESSION_SUBJECT, kind: "warning", summary }),
   );
@@ -86,7 +89,8 @@ export function concludeSuiteRun(
     ...leftOutBugEvidence(suite.leftOutBugPlans),
     ...ofHistory,
   ];
-  const suiteRun = decideSuiteRun(current, expected, all);
+  const decided = decideSuiteRun(current, expected, all);
+  const suiteRun = by === null && repositories ? await withCommits(decided, history, repositories) : decided;
   try {
     if (by === null) {
       appendSuiteRun(reportsDir, suiteRun);
@@ -98,6 +102,18 @@ export function concludeSuiteRun(
   } catch (error) {
     return decideSuiteRun(current, expected, [...all, systemErrorEvidence(error)]);
   }
+}
+
+/** `history` is null for a shard, which stores the commits for `merge`. */
+async function withCommits(
+  decided: DecidedSuiteRun,
+  history: readonly SuiteRun[] | null,
+  repositories: Repositories,
+): Promise<DecidedSuiteRun> {
+  const suiteRun = { ...decided, ...(await unreportedCommits(decided, repositories)) };
+  const logs = await commitLogs(suiteRun, history ?? [], repositories);
+  if (history !== null) return withOnsets(suiteRun, history, logs);
+  return logs.length === 0 ? suiteRun : { ...suiteRun, commitLogs: logs };
 }
 
 /** Rethrows any other error. */

@@ -11,6 +11,7 @@ import { BUILT_IN } from "../../../src/harness/registry.ts";
 import type { Attempt } from "../../../src/harness/suite/attempt.ts";
 import { parseSuite } from "../../../src/harness/suite/file/parse.ts";
 import { withFittedEntries } from "../../../src/harness/suite/fit/fitted-entries.ts";
+import type { Repositories } from "../../../src/harness/suite/onset/repositories.ts";
 import type { DecidedSuiteRun } from "../../../src/harness/suite/result/outcome.ts";
 import type { ProbeTimes } from "../../../src/harness/suite/run/host-probes.ts";
 import type { RunRequest } from "../../../src/harness/suite/run/run-once.ts";
@@ -65,6 +66,8 @@ export class FakeSuiteRunner {
   probeMs = 0;
   /** Whether each run's `tookMs` is taken from the budget. */
   spendsBudget = false;
+  /** Reads the commits of targets. Default: nothing does. */
+  repositories: Repositories | undefined;
 
   async run(
     suite: Suite,
@@ -92,6 +95,7 @@ export class FakeSuiteRunner {
       version,
       program: "faultline",
       environment: {},
+      repositories: this.repositories,
       progress: {
         log: (text) => void this.logged.push(text),
         status: (text) => void this.statuses.push(text),

@@ -24,7 +24,7 @@ import { acceptsMetric, comparableGroups, conditionsOf, floorOf } from "./trends
 /** The fields of a suite run that assign its values to a series, and its outcome once it has one. */
 export type SeriesRun = Pick<
   SuiteRun,
-  "suite" | "startedAt" | "machine" | "runs" | "label" | "shard" | "gate" | "outcome"
+  "suite" | "startedAt" | "machine" | "runs" | "label" | "shard" | "gate" | "outcome" | "commits"
 >;
 
 /** One metric of one plan on one target. */

@@ -1,8 +1,11 @@
 /** An outcome as JUnit XML: one test case per subject. */
 import { type Evidence, evidenceOf, isNotable, type Outcome, statusOf } from "../../model/outcome.ts";
 import { type Html, html, raw } from "../document/html.ts";
+import type { ResultDocument } from "../document/result.ts";
 import { qualifiedSummary } from "../text/caveats.ts";
 import { causeNames } from "../text/policy.ts";
+
+type StepsOfFailures = NonNullable<ResultDocument["stepsOfFailures"]>;
 
 interface JunitCase {
   readonly className: string;
@@ -23,30 +26,34 @@ interface JunitCase {
  * Renders an outcome as the test suite `name`. The XML has a failure or an error exactly when the outcome is not a
  * pass.
  */
-export function junitOf(name: string, outcome: Outcome): string {
+export function junitOf(name: string, outcome: Outcome, steps: StepsOfFailures = []): string {
   const bySubject = new Map<string, Evidence[]>();
   for (const one of evidenceOf(outcome)) {
     if (!bySubject.has(one.subject)) bySubject.set(one.subject, []);
     bySubject.get(one.subject)?.push(one);
   }
-  const tests = suite(`faultline ${name}`, [...bySubject.values()].map(caseOf), waiverProperties(outcome));
+  const cases = [...bySubject.values()].map((evidence) => caseOf(evidence, steps));
+  const tests = suite(`faultline ${name}`, cases, waiverProperties(outcome));
   return `<?xml version="1.0" encoding="UTF-8"?>\n<testsuites>\n${tests.markup}</testsuites>\n`;
 }
 
 /** Builds the test case of one subject from its `evidence`, which must be sorted most severe first. */
-function caseOf(evidence: readonly Evidence[]): JunitCase {
+function caseOf(evidence: readonly Evidence[], steps: StepsOfFailures): JunitCase {
   const [first] = evidence as [Evidence];
   const { subject, source } = first;
   const isGrouped = source?.type === "check" || source?.type === "threshold";
   const lines = evidence.flatMap((one, i) => [...(i === 0 ? [] : [qualifiedSummary(one)]), ...(one.details ?? [])]);
   const causes = [...new Set(evidence.flatMap(({ kind, cause }) => (kind === "inconclusive" ? (cause ?? []) : [])))];
+  const advice = steps
+    .flatMap((one) => (one.subject === subject ? one.steps : []))
+    .flatMap(({ text, details = [], command = [] }) => [text, ...details.concat(command).map((line) => `  ${line}`)]);
   return {
     className: isGrouped ? `faultline.${source.type}s` : "faultline",
     name: isGrouped ? source.name : subject,
     seconds: evidence.reduce((sum, { durationMs = 0 }) => sum + durationMs, 0) / 1000,
     result: resultOf(evidence),
     message: qualifiedSummary(first),
-    details: [...new Set(lines), ...(causes.length === 0 ? [] : [causeNames(causes)])],
+    details: [...new Set(lines), ...(causes.length === 0 ? [] : [causeNames(causes)]), ...advice],
     waived: evidence.filter(({ waived }) => waived !== undefined).map(qualifiedSummary),
   };
 }

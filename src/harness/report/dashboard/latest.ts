@@ -11,6 +11,7 @@ import { suiteCaveats } from "../text/suite-caveats.ts";
 import { isActionable } from "../text/warnings.ts";
 import { leadOf, suiteHead } from "./head.ts";
 import { issueLinks, type ReportLinks, reportLink } from "./links.ts";
+import { onsetsCard } from "./onsets.ts";
 import { openLimitsCard, type PairedLead, type PairedStanding } from "./paired.ts";
 import {
   type ChartOf,
@@ -53,7 +54,7 @@ export function latestSuiteRun(
   const chart = lead.regression === undefined ? pairedChart : charts.draw(lead.regression);
   return html`<header>
 ${suiteHead(lead, standing, paired, chart)}${chart === null ? charts.overview : null}
-${reasons.map(findingCard)}${cardsOf("failed")}${openLimitsCard(paired, lead.paired)}${regressionsCard(standing, paired, charts.idOf)}${cardsOf("inconclusive")}
+${onsetsCard(standing.latest)}${reasons.map(findingCard)}${cardsOf("failed")}${openLimitsCard(paired, lead.paired)}${regressionsCard(standing, paired, charts.idOf)}${cardsOf("inconclusive")}
 ${warningCards(findings.filter(isActionable))}
 ${known.length === 0 ? null : html`<details><summary>Known failures: ${known.length} ${issueLinks(known)}</summary>${cardsOf("known")}</details>`}
 ${caveats.length === 0 ? null : html`<details><summary>Caveats</summary>${caveats.map((text) => html`<p>${text}</p>`)}</details>`}

@@ -53,8 +53,9 @@ function headMarkdown(head: Head): readonly string[] {
     ...waivers.map(blockMarkdown),
     plain(caveat ?? ""),
     ...warnings.map((text) => `${MARKS.WARNING} ${plain(text)}`),
-    ...next.flatMap(({ text, command }, i) => [
+    ...next.flatMap(({ text, details = [], command }, i) => [
       `**${i === 0 ? "Next" : "Also"}:** ${withCodeSpans(text)}`,
+      details.length === 0 ? "" : codeBlock(details.join("\n")),
       command === undefined ? "" : codeBlock(command),
     ]),
     report === undefined ? "" : `**Report:** ${plain(report)}`,

@@ -97,9 +97,9 @@ function titleHtml({ page: { title, description, about } = {} }: HeadSource, bad
 }
 
 /** The step with the index 0 begins with "Next". */
-export function stepHtml({ text, command, link }: LinkedStep, index: number): Html {
+export function stepHtml({ text, details = [], command, link }: LinkedStep, index: number): Html {
   const parts = splitAtCode(text).map((part, i) => (i % 2 === 0 ? html`${part}` : html`<code>${part}</code>`));
-  return html`<p class="next">${index === 0 ? html`<b>Next:</b> ` : null}${parts}${link ?? null}</p>${command === undefined ? null : html`<pre class="command">${command}</pre>`}`;
+  return html`<p class="next">${index === 0 ? html`<b>Next:</b> ` : null}${parts}${link ?? null}</p>${details.length === 0 ? null : html`<pre>${details.join("\n")}</pre>`}${command === undefined ? null : html`<pre class="command">${command}</pre>`}`;
 }
 
 /** The reasons and warnings that did not fit into the head, and the notes. */

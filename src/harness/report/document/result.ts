@@ -38,6 +38,8 @@ export interface ResultDocument {
   readonly countsKnown?: boolean;
   /** What to do next. Default: `nextStepsOf(outcome)`. */
   readonly next?: readonly NextStep[];
+  /** The steps for single failures, by their subjects. JUnit shows them in those test cases, since it has no `next`. */
+  readonly stepsOfFailures?: readonly { readonly subject: string; readonly steps: readonly NextStep[] }[];
   /** Warnings that are not evidence of the outcome. Each gets a line. */
   readonly warnings?: readonly string[];
   /** What qualifies the result. All share one line, which also stands for any warning that is the detail of one. */
@@ -96,6 +98,8 @@ export interface ExportedMetric extends Pick<Metric, "name" | "value"> {
 export interface NextStep {
   /** A sentence, in which backticks mark code. */
   readonly text: string;
+  /** Lines that are shown below the sentence as they are. Unlike the sentence, they may hold any text of a user. */
+  readonly details?: readonly string[];
   /** A command to paste, which is shown below the sentence. */
   readonly command?: string;
   /** What a page that has the section with this title says instead. A link to the section follows `text`. */

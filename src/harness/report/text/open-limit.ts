@@ -12,6 +12,7 @@ import {
 } from "../../model/suite-run.ts";
 import type { NextStep } from "../document/result.ts";
 import { metricWords } from "./metric-change.ts";
+import { otherLimitSteps, rangeStep, slowerFunctionSteps } from "./onset.ts";
 import { certaintyText, changeText, limitText } from "./paired-change.ts";
 import { causeStep, raisedLimits } from "./paired-steps.ts";
 import { dateOf } from "./regression.ts";
@@ -47,17 +48,17 @@ export function openLimitSteps(open: readonly OpenLimit[], lead?: OpenLimit): re
   return [...Map.groupBy(ordered, ({ run }) => runSubject(run)).values()].flatMap((ofEntry) => {
     const first = ofEntry[0] as OpenLimit;
     const { run, lastBad } = first;
-    const search = searchStep(first);
+    const [search, ...more] = searchSteps(first);
     const subject = first === lead ? "" : `${runSubject(run)}, ${metricWords(lastBad.change.metric)}: `;
     const step = { ...search, text: subject + search.text };
     // `acceptingSteps` writes the entries for `known` that accept single costs, which is narrower than a new `against`.
-    if (run.comparison?.costs !== undefined && run.acceptedBy !== undefined) return [step];
+    if (run.comparison?.costs !== undefined && run.acceptedBy !== undefined) return [step, ...more];
     const changes = ofEntry.map((one) => one.lastBad.change);
-    return [step, acceptanceStep(run, lastBad.comparison, changes)];
+    return [step, ...more, acceptanceStep(run, lastBad.comparison, changes)];
   });
 }
 
-function searchStep({ lastGood, firstBad, lastBad, current }: OpenLimit): NextStep {
+function searchSteps({ run, lastGood, firstBad, lastBad, current }: OpenLimit): readonly [NextStep, ...NextStep[]] {
   const growth = (1 + lastBad.change.change) / (1 + firstBad.change.change) - 1;
   const hasGrown = growth / lastBad.change.limit.share > 1;
   const bad = hasGrown ? lastBad : firstBad;
@@ -67,24 +68,32 @@ function searchStep({ lastGood, firstBad, lastBad, current }: OpenLimit): NextSt
   const isProfiled = current?.status === "FAIL" && lastBad.comparison.isProfiled === true;
   const hasSameCode = build !== undefined && build.hash === pinned.build.hash && isSameSource(build, pinned.build);
   if (hasSameCode && bisect === undefined && !isProfiled)
-    return {
-      text: "This build has the same code as the previous build, so find out what else differs between the targets.",
-    };
+    return [
+      {
+        text: "This build has the same code as the previous build, so find out what else differs between the targets.",
+      },
+    ];
   // The search starts at the previous build: the last good build may already have most of a change that grew in steps.
   const facts = {
     ...(bisect !== undefined && { bisect }),
     ...(isProfiled && { isProfiled }),
   };
   const step = causeStep(bad.change, facts, hasGrown ? firstBad.change : undefined);
-  if (lastGood === null && firstBad.change === current) return step;
-  const good = lastGood === null ? `the previous build, ${buildText(pinned.build)}` : pointText(lastGood);
   const grown = hasGrown
     ? ` The change has since grown from ${changeText(firstBad.change)} to ${changeText(lastBad.change)}.`
     : "";
-  return {
-    ...step,
-    text: `The last good build is ${good}, and the first bad one is ${pointText(firstBad)}.${grown} ${step.text}`,
-  };
+  const slower = slowerFunctionSteps(lastBad.run);
+  const onsets = run.onsets?.filter(({ isPaired }) => isPaired) ?? [];
+  const onset = onsets.find((one) => one.bad.startedAt === firstBad.suiteRun.startedAt);
+  if (onset?.good !== undefined) {
+    // A limit that failed later than the entry's largest has a cause of its own.
+    const others = onsets.filter((one) => one !== onset).flatMap((one) => otherLimitSteps(one));
+    return [rangeStep(onset), ...slower, { ...step, text: `${grown} ${step.text}`.trimStart() }, ...others];
+  }
+  if (lastGood === null && firstBad.change === current) return [step, ...slower];
+  const good = lastGood === null ? `the previous build, ${buildText(pinned.build)}` : pointText(lastGood);
+  const builds = `The last good build is ${good}, and the first bad one is ${pointText(firstBad)}.`;
+  return [{ ...step, text: `${builds}${grown} ${step.text}` }, ...slower];
 }
 
 /** How a suite accepts the `changes` that one of its entries has measured. */

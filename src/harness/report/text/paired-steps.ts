@@ -98,9 +98,13 @@ export function causeStep(
 /** The change's own limit if it is clearly exceeded, and otherwise half of the change. */
 function bisectLimit({ metric, change, limit, status }: PairedChange): string {
   const isClear = limit.factor !== undefined || change / limit.share >= BISECT_MARGIN;
-  if (status === "FAIL" && isClear) return limit.text;
+  return status === "FAIL" && isClear ? limit.text : halfOfChange(metric, change, limit.share > 0);
+}
+
+/** A limit that the relative `change` clearly exceeds. */
+export function halfOfChange(metric: string, change: number, isHigherWorse: boolean): string {
   const percent = 100 * Math.min(Math.abs(change) / 2, LIMIT_MAX.share);
-  return `${metric} ${limit.share > 0 ? "+" : "-"}${Number(percent.toPrecision(2))}%`;
+  return `${metric} ${isHigherWorse ? "+" : "-"}${Number(percent.toPrecision(2))}%`;
 }
 
 /** A limit that only the `later` change exceeds, so that a bisection does not stop at the earlier one. */

@@ -8,7 +8,9 @@ import { plural } from "../../model/format.ts";
 import { statusOf } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Threshold } from "../../model/threshold.ts";
+import { withUpgradeTargets } from "../../plan/faults.ts";
 import { withTarget } from "../../plan/overrides.ts";
+import { formatTarget } from "../../plan/target.ts";
 import { surelyIncludesFailure } from "../../policy/match.ts";
 import { RunError } from "../../run/error.ts";
 import { thresholdEvidence } from "../../run/evaluate/gate.ts";
@@ -29,6 +31,8 @@ export interface FailureQuestion {
   readonly failure: Followed | null;
   /** Restricts that first failure to a name, as `selectFailure` reads it. */
   readonly check: string | undefined;
+  /** Set if each run starts on the plan's own target, and is upgraded to the build under test. */
+  readonly isUpgrade?: true;
 }
 
 /** What to follow in a run's folder. Throws `RunError` if it has nothing, and `RunFileError` if it is damaged. */
@@ -72,15 +76,17 @@ export class FailureSymptom implements Symptom {
   readonly difference = "accepted";
   readonly #session: Session;
   readonly #check: string | undefined;
+  readonly #isUpgrade: boolean;
   readonly #trials: TrialRunner;
   #wanted: Followed | null;
 
   /** `pluginArguments` are those of `TrialOptions`. Throws as `failureInRun` does, if a resumed folder lacks a run. */
-  constructor(session: Session, { failure, check }: FailureQuestion, pluginArguments: readonly string[]) {
+  constructor(session: Session, { failure, check, isUpgrade }: FailureQuestion, pluginArguments: readonly string[]) {
     const { plan, series, registry, folder, record, bad } = session;
     const firstRun = observationsOf(record, bad.id).find((observation) => observation.kind === "failed")?.run;
     this.#session = session;
     this.#check = check;
+    this.#isUpgrade = isUpgrade === true;
     this.#wanted = failure;
     // A resumed bisection follows what the first failed run of its bad end has shown.
     if (firstRun !== undefined && failure === null)
@@ -105,7 +111,11 @@ export class FailureSymptom implements Symptom {
   async observe(revision: Revision): Promise<Observation> {
     const { plan, registry, record, bad } = this.#session;
     const { target } = await this.#session.build(revision);
-    const trial = await this.#trials.run(withTarget(plan, target, registry));
+    const upgraded = (): Plan["faults"] =>
+      withUpgradeTargets(plan.faults, () => formatTarget(target, registry.targets));
+    const trial = await this.#trials.run(
+      this.#isUpgrade ? { ...plan, faults: upgraded() } : withTarget(plan, target, registry),
+    );
     if (revision.id === bad.id)
       this.#wanted = this.#wanted ? followedAfter(trial, this.#wanted) : selectFailure(trial.failures, this.#check);
     // A good end that fails before the bad end ever has is no good end.

@@ -4,6 +4,7 @@ import { BUILD_ORIGINS } from "../../model/build.ts";
 import { CHANGE_KINDS } from "../../model/fit.ts";
 import type { EntryComparison, SuiteHost, SuiteMetric, SuiteRun } from "../../model/suite-run.ts";
 import { type Format, fileName, format, innerPath, number, text, texts, timestamp } from "./format.ts";
+import { BISECT_COMMANDS, COMMIT_LOG, ONSET, SLOWER_FUNCTION, SUITE_BISECTION } from "./onset.ts";
 import { VALUE_QUALIFIER } from "./qualifiers.ts";
 import { BUILD, COMPARISON, EVIDENCE, OUTCOME, UNIT } from "./shared.ts";
 
@@ -68,6 +69,7 @@ export const ENTRY_COMPARISON: Format<EntryComparison> = format(
     bisect: text.optional(),
     newPin: text.optional(),
     isProfiled: z.literal(true).optional(),
+    slowerFunction: SLOWER_FUNCTION.optional(),
     fullBudgetMs: number.optional(),
   }),
 );
@@ -114,6 +116,8 @@ const entry = z.object({
   evidence: z.array(EVIDENCE).optional(),
   isReplaceable: z.literal(true).optional(),
   isTolerable: z.literal(true).optional(),
+  bisect: BISECT_COMMANDS.optional(),
+  onsets: z.array(ONSET).optional(),
 });
 
 const gate = z.object({
@@ -151,5 +155,8 @@ export const SUITE_RUN: Format<SuiteRun> = format(
     digest: text.optional(),
     label: text.optional(),
     gate: gate.optional(),
+    commits: z.record(text, text).optional(),
+    commitLogs: z.array(COMMIT_LOG).optional(),
+    bisect: SUITE_BISECTION.optional(),
   }),
 );

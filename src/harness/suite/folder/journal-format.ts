@@ -90,6 +90,7 @@ const attempt = z.object({
   stalledFigures: z.array(SUITE_METRIC).optional(),
   serviceLevels: z.array(serviceLevel).optional(),
   comparison: ENTRY_COMPARISON.optional(),
+  findings: z.array(z.object({ failure: FAILURE, folder: text })).optional(),
   bisectEnds: z.object({ good: text, bad: text }).optional(),
   isPrevious: z.literal(true).optional(),
   pod: number.optional(),

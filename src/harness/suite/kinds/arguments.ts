@@ -18,6 +18,16 @@ export function planArguments(spec: EntrySpec, run: PlannedRun, own: readonly st
   ];
 }
 
+/** The options with which `bisect` loads an entry's plan, whatever it searches for. */
+export function bisectOptions({ set, scale }: EntrySpec, suite: RunOptions): readonly string[] {
+  const settings = [
+    ...settingsUnder(suite, set),
+    ...(scale.members === undefined ? [] : [`members=${scale.members}`]),
+    ...(suite.proxy === undefined ? [] : [`proxy=${suite.proxy}`]),
+  ];
+  return [...runtimeArguments(suite), ...settings.flatMap((text) => ["--set", text]), ...suite.pluginArguments];
+}
+
 export function runtimeArguments({ runtime }: Pick<RunOptions, "runtime">): readonly string[] {
   return runtime === undefined ? [] : ["--runtime", runtime];
 }

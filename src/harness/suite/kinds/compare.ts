@@ -1,4 +1,5 @@
 /** The entries that run `faultline compare`: the performance of each target beside that of the previous build. */
+import { join } from "node:path";
 import { comparedPlan } from "../../bench/compare/compared-plan.ts";
 import type { Comparison, Limit } from "../../bench/compare/comparison.ts";
 import { limitWarnings } from "../../bench/compare/limit-warnings.ts";
@@ -6,6 +7,7 @@ import { readLimits, withDefaultLimits } from "../../bench/compare/limits.ts";
 import { comparedPhase, fixedRate, MEASURED_MAX_MS, measuredMs, NO_COMPARED_PHASE } from "../../bench/compare/load.ts";
 import { withRaisedLoad } from "../../bench/compare/raised-load.ts";
 import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE, COST_BUDGET_MIN_MS } from "../../bench/compare/schedule.ts";
+import { failuresIn } from "../../model/outcome.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 import { withProxies } from "../../model/proxies.ts";
 import type { ValidationError } from "../../plan/text.ts";
@@ -23,7 +25,7 @@ import {
 } from "../entry.ts";
 import { limitErrors } from "../file/limits.ts";
 import { knownCostEvidence } from "../result/known-costs.ts";
-import { labelArguments, planArguments, runtimeArguments, settingsUnder } from "./arguments.ts";
+import { bisectOptions, labelArguments, planArguments } from "./arguments.ts";
 import { comparisonRecord } from "./comparison-record.ts";
 import { briefCostAttempt } from "./cost-attempt.ts";
 import type { EndedRun, EntryKind, Path, RunOptions } from "./kind.ts";
@@ -79,11 +81,8 @@ export const COMPARISONS: EntryKind<ComparisonSpec> = {
 export function bisectArguments(spec: ComparisonSpec, { good, bad }: BisectEnds, suite: RunOptions): readonly string[] {
   return [
     ...["bisect", spec.argument, "--good", good, "--bad", bad],
-    ...runtimeArguments(suite),
-    ...settingsUnder(suite, spec.set).flatMap((text) => ["--set", text]),
-    ...(suite.proxy === undefined ? [] : ["--set", `proxy=${suite.proxy}`]),
+    ...bisectOptions(spec, suite),
     ...(spec.keepFaults ? ["--keep-faults"] : []),
-    ...suite.pluginArguments,
   ];
 }
 
@@ -103,6 +102,7 @@ async function readComparison(report: Comparison, base: Attempt, run: EndedRun<C
     ...base,
     comparison,
     ...(bisectEnds !== null && { bisectEnds }),
+    ...safetyFindings(report, base, run.folder),
     headline: report.headline,
 
     version: report.b.label,
@@ -111,6 +111,18 @@ async function readComparison(report: Comparison, base: Attempt, run: EndedRun<C
     folder: report.run,
   };
   return costs === undefined ? attempt : briefCostAttempt(attempt, report);
+}
+
+/** A failed safety run ends the comparison, so the failures of the target are those of that run. */
+function safetyFindings(
+  { b: { promises } }: Comparison,
+  { evidence }: Attempt,
+  folder: string,
+): Pick<Attempt, "findings"> {
+  const { verdict, run } = promises;
+  if (verdict !== "broken" || run === null) return {};
+  const failures = failuresIn(evidence.filter(({ isOfPreviousBuild }) => !isOfPreviousBuild));
+  return { findings: failures.map((failure) => ({ failure, folder: join(folder, run) })) };
 }
 
 function settingErrors(entry: ListedEntry<ComparisonSpec>, path: Path): readonly ValidationError[] {

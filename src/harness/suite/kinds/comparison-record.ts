@@ -29,7 +29,8 @@ export function comparisonRecord(
   settings?: CostSettings,
 ): EntryComparison {
   const { a, judged, pairs } = comparison;
-  const common = { pinned: { target: a.target, build: a.build }, ...stepFields(comparison) };
+  const pinned = { target: a.target, build: a.build };
+  const common = { pinned, ...stepFields(comparison), ...slowerFunctionField(comparison) };
   if (settings === undefined) return { ...common, changes: judged.map(changeRecord) };
   const changes = costResults({ judged, pairs }).map(costRecord);
   const plain = new Map(changes.filter(isPlainPass).map((change) => [change.metric, change]));
@@ -39,6 +40,13 @@ export function comparisonRecord(
     costs: Object.fromEntries(casesOf(settings).map((costCase) => [costCase.name, caseRecord(costCase, plain)])),
     costsRevision: COSTS_REVISION,
   };
+}
+
+function slowerFunctionField({ diagnosis }: Pick<Comparison, "diagnosis">): Pick<EntryComparison, "slowerFunction"> {
+  const [first] = (diagnosis?.profile ?? diagnosis?.server?.profile)?.functions ?? [];
+  if (first === undefined || first.bNs <= first.aNs) return {};
+  const { name, place, caller, aNs, bNs } = first;
+  return { slowerFunction: { name, place, caller, aNs, bNs } };
 }
 
 function isPlainPass(change: PairedChange): boolean {

@@ -74,7 +74,11 @@ function findingsOf({ outcome, kinds, groups }: HuntReport): Partial<Attempt> {
     cause,
     symptoms.flatMap(({ failure, isWaived }) => (isWaived ? [] : failure)),
   ]);
+  const findings = groups
+    .flatMap(({ symptoms }) => symptoms)
+    .flatMap(({ failure, isWaived, folder }) => (isWaived || folder === "" ? [] : { failure, folder }));
   return {
+    ...(findings.length > 0 && { findings }),
     headline: headlineOf(outcome, "Nothing found"),
     broken: [...new Set(kinds.flatMap(({ cause }) => (cause.kind === "violation" ? [cause.check] : [])))],
     causes: Object.fromEntries(causes),

@@ -17,8 +17,8 @@ import { formatChange, formatMetric, plural } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import {
   type BaselineThreshold,
+  baselineSubject,
   type HistoryGate,
-  runSubject,
   type SuiteEntry,
   type SuiteRun,
 } from "../../model/suite-run.ts";
@@ -264,8 +264,8 @@ function thresholdEvidence(
   { run, baseline: earlier, planChange, methodChange }: SeriesStanding,
   current: SeriesRun,
 ): Evidence {
-  const { text, metric } = threshold;
-  const subject = `${runSubject(run)}: ${text}`;
+  const { metric } = threshold;
+  const subject = baselineSubject(run, threshold);
   const measured = run.figures.find(({ name }) => name === metric);
   const repeat = `repeat: ${run.command}`;
   const stalled = run.stalledFigures?.find(({ name }) => name === metric);

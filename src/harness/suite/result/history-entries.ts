@@ -17,6 +17,7 @@ import { type Attempt, hasMissedWidely, lastingEvidence } from "../attempt.ts";
 import { comparesPrevious, isBugPlan, isRequired, skipsIfUnsupported } from "../entry.ts";
 import { isTimed } from "../kinds/catalogue.ts";
 import { bisectArguments } from "../kinds/compare.ts";
+import { bisectField } from "../onset/bisect-commands.ts";
 import { lostSettingEvidence } from "../previous/lost-settings.ts";
 import { previousBuildOf, previousEvidence, previousRemark } from "../previous/previous-evidence.ts";
 import { sameBuildWarnings } from "../previous/same-build.ts";
@@ -164,7 +165,11 @@ function measuredEntry(
     ...entryOf(job, shown ?? (ended.at(-1) as Attempt), ended, evidence, facts),
     ...acceptedByField(ended.flatMap((one) => acceptingEntries(one, facts.suite.known, job.entry.registry))),
   };
-  return job.part === "search" && isTolerable(evidence) ? { ...line, isTolerable: true } : line;
+  return {
+    ...line,
+    ...bisectField(line, job.entry, ended, facts),
+    ...(job.part === "search" && isTolerable(evidence) && { isTolerable: true }),
+  };
 }
 
 /**

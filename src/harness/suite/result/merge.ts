@@ -4,6 +4,7 @@ import { type BuildIdentity, hashedBuildText, isSameSource } from "../../model/b
 import type { Evidence } from "../../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { LEFT_OUT_BUGS_SUBJECT } from "../kinds/bug-plans.ts";
+import { withOnsets } from "../onset/onsets.ts";
 import { historyEvidence } from "./against-history.ts";
 import { mergeSimilarEntries } from "./history-entries.ts";
 import { CONCESSION_SUBJECT, type DecidedSuiteRun, decideSuiteRun } from "./outcome.ts";
@@ -41,10 +42,11 @@ export function mergeShards(
 ): DecidedSuiteRun {
   const shards = results.toSorted((a, b) => (a.suiteRun.shard?.index ?? 1) - (b.suiteRun.shard?.index ?? 1));
   const suiteRuns = shards.map(({ suiteRun }) => suiteRun);
-  const { shard, outcome, exitCode, headline, ...first } = suiteRuns[0] as SuiteRun;
+  const { shard, outcome, exitCode, headline, commitLogs, bisect, ...first } = suiteRuns[0] as SuiteRun;
   const evidence = shards.flatMap((one) => shardEvidence(one, shards, context));
   const isSound = evidence.every(({ kind }) => kind === "pass");
-  const runs = mergedEntries(suiteRuns);
+  // The only shard of a suite run has compared itself with its own history.
+  const runs = mergedEntries(suiteRuns).map(({ onsets: _, ...run }) => run);
   const merged = {
     ...first,
     night: context.name,
@@ -56,7 +58,12 @@ export function mergeShards(
   const count = shard?.of ?? 0;
   const expected = Array.from({ length: count }, (_, i) => `shard ${i + 1}/${count}`);
   const ofHistory = isSound && merged.gate !== undefined ? historyEvidence(merged, merged.gate, context.history) : [];
-  return decideSuiteRun(merged, expected, [...evidence, ...lossesIn(suiteRuns), ...ofHistory, ...ofMerge]);
+  const decided = decideSuiteRun(merged, expected, [...evidence, ...lossesIn(suiteRuns), ...ofHistory, ...ofMerge]);
+  return withOnsets(
+    decided,
+    context.history,
+    suiteRuns.flatMap((one) => one.commitLogs ?? []),
+  );
 }
 
 /** The shards' warnings about promises given up and bug plans left out, each once. A merge loads no suite. */

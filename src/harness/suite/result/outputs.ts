@@ -28,6 +28,7 @@ import {
   coarseSeriesText,
   shownStandings,
 } from "../../report/text/baselines.ts";
+import { onsetSteps, onsetsOf, ownSteps } from "../../report/text/onset.ts";
 import { openLimitSteps } from "../../report/text/open-limit.ts";
 import { pairedBlocks } from "../../report/text/paired-change.ts";
 import { alsoWorseText } from "../../report/text/paired-headline.ts";
@@ -61,8 +62,8 @@ export function suiteRunResult(
   const answer = suiteAnswer(suiteRun, openLimits);
   const steps =
     answer === null
-      ? [...stepsAfter(suiteRun, standings, reportsDir), ...openLimitSteps(openLimits)]
-      : answer.steps.toSpliced(1, 0, ...reportSteps(answer.run, reportsDir));
+      ? [...stepsAfter(suiteRun, standings, reportsDir), ...onsetSteps(suiteRun), ...openLimitSteps(openLimits)]
+      : withSearchFirst(answer, [...reportSteps(answer.run, reportsDir), ...onsetSteps(suiteRun)]);
   const evidence = evidenceOf(outcome).filter((one) => one.kind !== "pass" && !isCutShort(one, suiteRun));
   // A failure's headline already counts the other affected metrics, and the table shows them.
   const alsoWorse =
@@ -83,6 +84,7 @@ export function suiteRunResult(
     targets: [...targetsOfSuiteRun(suiteRun), ...replacedTargetsIn(outcome.notes)],
     evidence: answer === null ? evidence : withoutRepeats(evidence, answer),
     next: [...steps, ...deviationSteps(runs), ...acceptingSteps(runs)],
+    stepsOfFailures: onsetsOf(suiteRun).map((one) => ({ subject: one.onset.subject, steps: ownSteps(one) })),
     opens: join(reportsDir, DASHBOARD_FILE),
     terminal: {
       label: `${suite}, ${formatDuration(tookMs * 1e6)}`,
@@ -102,6 +104,11 @@ export function suiteRunResult(
       { blocks: [alsoWorse] },
     ],
   };
+}
+
+/** Puts `inserted` after the search for the leading change, which may begin with lists, and before its acceptance. */
+function withSearchFirst({ steps }: SuiteAnswer, inserted: readonly NextStep[]): readonly NextStep[] {
+  return steps.toSpliced(steps.findIndex(({ details }) => details === undefined) + 1, 0, ...inserted);
 }
 
 /** The runs of a search are left out, because their faults differ. A run on a shared node has no `figures`. */
@@ -161,7 +168,8 @@ function stepsAfter(
   const { outcome } = suiteRun;
   const subject = leadingReason(outcome)?.subject;
   const regression = standings.find(({ series }) => seriesSubject(series) === subject)?.regression;
-  if (regression) return [{ text: regressionAdvice(regression) }];
+  const hasCommand = onsetsOf(suiteRun).some(({ onset }) => onset.subject === subject && onset.bisect !== undefined);
+  if (regression) return hasCommand ? [] : [{ text: regressionAdvice(regression) }];
   const run = leadingRun(suiteRun);
   if (run === undefined) return nextStepsOf(outcome);
   const { part, report, previous } = run;

@@ -27,7 +27,7 @@ export interface HuntReport {
   readonly kinds: readonly { readonly cause: TrialProblem }[];
   readonly groups: readonly {
     readonly cause: string;
-    readonly symptoms: readonly { readonly failure: Failure; readonly isWaived: boolean }[];
+    readonly symptoms: readonly { readonly failure: Failure; readonly isWaived: boolean; readonly folder: string }[];
   }[];
 }
 

@@ -111,7 +111,7 @@ export async function runSuiteInPods(options: PodSuiteOptions, runtime: FanOutRu
     tookMs: Math.max(...ran.map(({ tookMs }) => tookMs)),
     runs: mergedEntries(ran),
   };
-  return concludeSuiteRun(merged, options, results.expected, results.evidence);
+  return await concludeSuiteRun(merged, options, results.expected, results.evidence);
 }
 
 function inputsOf({ entries, against }: Suite): PodInputs {

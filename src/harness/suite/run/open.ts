@@ -14,6 +14,7 @@ import { readSuiteHistory, skippedLinesText } from "../../stored/suite-history.t
 import type { Attempt } from "../attempt.ts";
 import { createJournal, hasHeartbeat, readJournals, type SuiteJournal, takeOwnership } from "../folder/journal.ts";
 import type { JournalHeader } from "../folder/journal-format.ts";
+import type { Repositories } from "../onset/repositories.ts";
 import type { Suite } from "../suite.ts";
 import { digestOf, possibleDigests } from "./digest.ts";
 import type { ProbeTimes } from "./host-probes.ts";
@@ -44,6 +45,8 @@ export interface SuiteRunOptions extends SeriesContext {
   readonly run: (request: RunRequest) => Promise<Attempt | null>;
   /** Runs the host probes, using `folder` for the disk probe. Default: the host is not probed. */
   readonly probe?: (folder: string) => ProbeTimes | Promise<ProbeTimes>;
+  /** Reads the commits of the targets that are built from git. Default: no commits are listed. */
+  readonly repositories?: Repositories;
   /** Whether the pod of the last run was taken away, which interrupts only that run. Default: never. */
   readonly wasEvicted?: () => boolean;
   /** How a fan-out spreads the suite run. It resumes only in the same way. Absent for a local one. */

@@ -1,6 +1,6 @@
 /** Runs git in a user's repository, without its hooks and without the variables that would select another one. */
 
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { CommandFailure, runCommand } from "../../host/exec.ts";
 import { type ResolveContext, TargetError } from "../target.ts";
@@ -76,8 +76,16 @@ export class Repository {
    */
   async commitOf(revision: string): Promise<string> {
     const commit = (await this.#find(revision)) ?? (await this.#findOnRemote(revision));
-    if (commit === null) throw new TargetError(`${this.root} has no commit "${revision}"`);
-    return commit;
+    if (commit !== null) return commit;
+    const isShallow = (await this.shallowCommits()).length > 0;
+    const advice = isShallow ? "; the clone is shallow, so run git fetch --unshallow --tags in it" : "";
+    throw new TargetError(`${this.root} has no commit "${revision}"${advice}`);
+  }
+
+  /** The commits whose parents a shallow clone lacks. None in a whole clone. */
+  async shallowCommits(): Promise<readonly string[]> {
+    const file = await this.pathOf("shallow");
+    return existsSync(file) ? (readFileSync(file, "utf8").match(/\w+/g) ?? []) : [];
   }
 
   async #findOnRemote(revision: string): Promise<string | null> {

@@ -5,16 +5,27 @@
 import { shellWord } from "../../../base/shell-word.ts";
 import { type BuildIdentity, commitText } from "../../model/build.ts";
 import { BUILD_SUFFIXES, type GitSource, SUFFIXES_PATTERN, type Target } from "../../model/plan.ts";
-import { isSourceTarget } from "./spec.ts";
+import { isSourceTarget, parseSource } from "./spec.ts";
 
 /** The revision of a source target, up to its suffixes. */
 const REVISION = new RegExp(`#.+?(?=${SUFFIXES_PATTERN}$)`);
+const SUFFIXES = new RegExp(`${SUFFIXES_PATTERN}$`);
 
 /** Null unless the target is built from a repository. */
 export function gitSourceOf(target: Target): GitSource | null {
   return "source" in target && typeof target.source === "object" && target.source?.kind === "git"
     ? target.source
     : null;
+}
+
+/** Like `gitSourceOf`, for a target as it is written. */
+export function sourceInText(text: string): GitSource | null {
+  return parseSource(text.replace(SUFFIXES, ""));
+}
+
+/** The text of a source target at another revision, even if it names a working tree. */
+export function targetAtRevision(text: string, revision: string): string {
+  return text.replace(REVISION, "").replace(SUFFIXES, (suffixes) => `#${revision}${suffixes}`);
 }
 
 /** The text of a target, with the commit of `build` in place of its revision if it has one. */
