@@ -3,7 +3,7 @@ import type { Failure } from "./failure.ts";
 
 /** The builds between which one of an entry's failures began. */
 export interface Onset {
-  /** The subject of the failure among the suite run's reasons. */
+  /** The subject of the failure among the suite run's evidence. */
   readonly subject: string;
   /** The metric, if the failure is that of a limit or of a baseline. */
   readonly metric?: string;
@@ -11,7 +11,7 @@ export interface Onset {
   readonly isPaired?: true;
   /** The path of the repository, as the target has it. */
   readonly repository: string;
-  /** The last build that passed, or else the previous build. Absent if neither is known. */
+  /** The last build that passed or was only too slow, or else the previous build. Absent if neither is known. */
   readonly good?: TestedCommit;
   /** The first build since `good` that had the failure. The failure is new if that is the suite run's own. */
   readonly bad: TestedCommit;

@@ -3,6 +3,7 @@ import { stripVTControlCharacters } from "node:util";
 import { shellLine } from "../../../base/shell-word.ts";
 import { formatDuration, plural } from "../../model/format.ts";
 import type { CommitRange, Onset, TestedCommit } from "../../model/onset.ts";
+import { evidenceOf } from "../../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import type { NextStep } from "../document/result.ts";
 
@@ -16,10 +17,10 @@ interface EntryOnset {
   readonly onset: Onset;
 }
 
-/** The onsets of a suite run, in the order of its reasons. */
+/** The onsets of a suite run, in the order of its evidence. */
 export function onsetsOf({ runs, outcome }: Pick<SuiteRun, "runs" | "outcome">): readonly EntryOnset[] {
-  const rank = ({ onset }: EntryOnset): number =>
-    outcome?.reasons.findIndex(({ subject }) => subject === onset.subject) ?? 0;
+  const subjects = outcome === undefined ? [] : evidenceOf(outcome).map(({ subject }) => subject);
+  const rank = ({ onset }: EntryOnset): number => subjects.indexOf(onset.subject);
   return runs.flatMap((run) => (run.onsets ?? []).map((onset) => ({ run, onset }))).sort((a, b) => rank(a) - rank(b));
 }
 
@@ -69,10 +70,10 @@ export function slowerFunctionSteps({ comparison }: SuiteEntry): readonly NextSt
 /** The two builds, what limits the answer, and the commits. */
 export function rangeStep(onset: Onset): NextStep {
   const { good, bad, range, mayBeOlder, seenBefore } = onset;
-  const first = `the first that failed is ${buildOf(bad)}`;
+  const first = `the first bad one is ${buildOf(bad)}`;
   if (good === undefined)
     return {
-      text: `The first build that failed is ${buildOf(bad)}. No earlier suite run has passed this entry, so no commit is known to be good.`,
+      text: `The first bad build is ${buildOf(bad)}. No earlier suite run has passed this entry, so no commit is known to be good.`,
     };
   if (range?.kind === "same") {
     const why =
@@ -80,12 +81,12 @@ export function rangeStep(onset: Onset): NextStep {
         ? "so no commit is to blame: the failure depends on chance, or the plan or the host has changed"
         : "with other uncommitted changes, so look for the cause in those";
     const when = good.startedAt === undefined ? "is the previous build" : `passed on ${good.startedAt.slice(0, 10)}`;
-    return { text: `The first build that failed is ${buildOf(bad)}. The same commit ${when}, ${why}.` };
+    return { text: `The first bad build is ${buildOf(bad)}. The same commit ${when}, ${why}.` };
   }
   const sentences = [
     good.startedAt === undefined
       ? `No earlier suite run has passed this entry. The previous build is ${buildOf(good)}, and ${first}.`
-      : `The last build that passed is ${buildOf(good)}, and ${first}.`,
+      : `The last good build is ${buildOf(good)}, and ${first}.`,
     ...(seenBefore === undefined
       ? []
       : [`The same failure occurred on ${seenBefore.slice(0, 10)}, so the bug is probably older.`]),
@@ -104,7 +105,7 @@ function dirtySentences({ good, bad }: Onset): readonly string[] {
 function rangeSentence({ range }: Onset, good: TestedCommit): string {
   switch (range?.kind) {
     case "older":
-      return "The build that failed is the older one, so it lacks a fix. The commits that it lacks:";
+      return "The bad build is the older one, so it lacks a fix. The commits that it lacks:";
     case "gone":
       return "The repository has no history that leads from one to the other, as after a force push.";
     case "shallow":
@@ -115,10 +116,10 @@ function rangeSentence({ range }: Onset, good: TestedCommit): string {
       const order = range.count > 1 ? ", newest first" : "";
       const from = shortHash(range.from);
       if (range.from !== good.commit)
-        return `The build that passed is not in the history of the other, as after a force push or a rollback. The build that failed adds ${count} to ${from}, which passed earlier${order}:`;
+        return `The good build is not in the history of the bad one, as after a force push or a rollback. The bad build adds ${count} to ${from}, which passed earlier${order}:`;
       return range.kind === "diverged"
-        ? `Their histories diverge, as after a force push. Only the build that failed has ${count}${order}:`
-        : `The build that failed adds ${count}${order}:`;
+        ? `Their histories diverge, as after a force push. Only the bad build has ${count}${order}:`
+        : `The bad build adds ${count}${order}:`;
     }
     default:
       return "List the commits between them:";

@@ -29,7 +29,9 @@ export function withOnsets(
     const onsets = all.filter((one) => one.run === run).map(({ onset }) => onset);
     return onsets.length === 0 ? run : { ...run, onsets };
   });
-  const [bisect] = all.flatMap(({ run, onset }) => (isNew(onset, run, history) ? bisectionOf(onset) : []));
+  const [bisect] = all
+    .filter(({ onset }) => current.outcome.reasons.some(({ subject }) => subject === onset.subject))
+    .flatMap(({ run, onset }) => (isNew(onset, run, history) ? bisectionOf(onset) : []));
   return { ...current, runs, ...(bisect && { bisect }) };
 }
 

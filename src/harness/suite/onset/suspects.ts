@@ -5,7 +5,7 @@ import { earlierSuiteRuns, type SeriesRun, seriesSubject, standingsOf } from "..
 import { Successions } from "../../metrics/trends/successions.ts";
 import type { Failure } from "../../model/failure.ts";
 import type { TestedCommit } from "../../model/onset.ts";
-import { type Evidence, evidenceOf, isFailure, sourceName } from "../../model/outcome.ts";
+import { type Evidence, evidenceOf, harmOf, isFailure, sourceName } from "../../model/outcome.ts";
 import {
   baselineSubject,
   limitSubject,
@@ -51,7 +51,10 @@ export interface Suspect {
 
 /** The failures of the targets that are built from git, the gravest first. */
 export function suspectsOf(current: DecidedSuiteRun, history: readonly SuiteRun[]): readonly Suspect[] {
-  const reasons = current.outcome.reasons.filter(({ kind }) => isFailure(kind));
+  // An unresolved regression that this suite run has not measured may be only a warning.
+  const reasons = evidenceOf(current.outcome).filter(
+    ({ kind, waived }) => isFailure(kind) || waived?.kind === "regression",
+  );
   const runs = current.runs.filter(({ target }) => isSourceTarget(target));
   if (reasons.length === 0 || runs.length === 0) return [];
   const earlier = withLatestNames([...earlierSuiteRuns(current, history), current]).slice(0, -1);
@@ -90,7 +93,7 @@ interface EntryContext {
   readonly now: Point;
   /** The entry's points in each earlier suite run, oldest first. */
   readonly nights: readonly (readonly Point[])[];
-  /** The failures among the suite run's reasons. */
+  /** The suite run's failures, the gravest first, and then its waived regressions. */
   readonly reasons: readonly Evidence[];
 }
 
@@ -106,10 +109,16 @@ function ownFailures({ now, nights, reasons }: EntryContext): readonly Suspect[]
           ? includesFailure(one.failures ?? [], symptom.failure)
           : one.subject === evidence.subject && one.kind === evidence.kind;
       const fails = (point: Point): boolean => (point.run.evidence ?? []).some(isSame);
-      const passes = (point: Point): boolean => point.run.outcome === "passed" || point.run.outcome === "known";
+      const passes = ({ run: then }: Point): boolean =>
+        then.outcome === "passed" || then.outcome === "known" || (symptom.kind === "failure" && wasOnlySlow(then));
       return { run, reason, symptom, ...pastOf(now, nights, fails, passes) };
     });
   });
+}
+
+/** Whether the entry ran and failed only on its metrics, which hide no violation, crash or liveness failure. */
+function wasOnlySlow({ outcome, version, evidence = [] }: SuiteEntry): boolean {
+  return outcome === "failed" && version !== null && evidence.every((one) => harmOf(one) === null);
 }
 
 function symptomsIn(evidence: Evidence): readonly Symptom[] {
@@ -146,7 +155,9 @@ function failedLimits({ now: { run }, nights, reasons }: EntryContext, open: rea
     .toSorted((a, b) => Number(b.current === lead) - Number(a.current === lead))
     .flatMap((one) => {
       const wanted = one.current?.status === "FAIL" ? runSubject(run) : openLimitSubject(one);
-      const reason = reasons.find(({ subject, kind }) => subject === wanted && kind === "regression");
+      const reason = reasons.find(
+        ({ subject, kind }) => subject === wanted && (kind === "regression" || one.current?.status !== "FAIL"),
+      );
       const passed = one.lastGood === null ? [] : withEarlierPasses(one.lastGood, nights);
       return reason ? [{ run, reason, symptom: { kind: "limit", open: one }, passed, firstBad: one.firstBad }] : [];
     });
@@ -160,7 +171,7 @@ function worseMetric(
   const { run, suiteRun } = now;
   const valueIn = (point: Point | undefined) => point?.run.figures.find(({ name }) => name === series.metric);
   const suspects: Suspect[] = [];
-  const reason = reasons.find(({ subject }) => subject === seriesSubject(series));
+  const reason = reasons.find(({ subject, kind }) => subject === seriesSubject(series) && isFailure(kind));
   if (reason !== undefined && regression !== null) {
     const { last, first, driftedTo, before, after } = regression;
     const symptom = { kind: "metric", before, after: { ...first.measured, value: after } } as const;

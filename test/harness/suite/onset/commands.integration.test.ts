@@ -129,4 +129,8 @@ test("a slowdown lists its commits and its function once, and a graver failure t
   const both = await night(1.5, STALE_READ);
   assert.match(both.text, /stale \(Test\).*bisect safety.*slower \(Test\).*auditKey.*bisect steady/s);
   assert.equal(both.suiteRun.bisect.args[1], "safety");
+  nights.commit("unsafe");
+  const unsafe = await nights.run(STALE_READ);
+  const lists = unsafe.suiteRun.runs[1].onsets.map(({ range }) => range.commits.map(({ subject }) => subject));
+  assert.deepEqual(lists, [["unsafe"], ["slower"]], "a night that was only slow is good for a violation");
 });

@@ -27,7 +27,7 @@ test("a new failure lists ten commits and a git log, then bisect, and the accept
   const { suiteRun, document, text } = await nights.run(STALE_READ);
   assert.match(
     text,
-    new RegExp(`last build that passed is ${good.slice(0, 10)} of 2026-01-01.*may be older.* adds 12 commits`),
+    new RegExp(`last good build is ${good.slice(0, 10)} of 2026-01-01.*may be older.* adds 12 commits`),
   );
   assert.equal(text.match(/^ +[0-9a-f]{10} change \d+ \(Test\)$/gm).length, 10);
   assert.match(
@@ -120,7 +120,7 @@ test("after a force push, the list starts where the histories part, or at an ear
     }
     const { onset, text, suiteRun } = await nights.run(STALE_READ);
     assert.deepEqual(subjectsOf(onset), ["rewritten"]);
-    assert.match(text, isPruned ? /not in the history of the other.*which passed earlier/ : /histories diverge/);
+    assert.match(text, isPruned ? /not in the history of the bad one.*which passed earlier/ : /histories diverge/);
     assert.equal(suiteRun.bisect.command.includes(good), isPruned);
   }
 });
@@ -181,7 +181,7 @@ test("a commit's subject and author stay text in the terminal, Markdown, JUnit a
   assert.match(resultMarkdown(document), /\n````\n\w{10} ``` <script>.*co\)\n````\n/);
   const junit = junitOf("own", document.outcome, document.stepsOfFailures);
   for (const markup of [junit, readFileSync(join(nights.fake.reports, "index.html"), "utf8")]) {
-    assert.match(markup, /The last build that passed.*&lt;script&gt;x.*\(\*Eve\* &amp; co\).*faultline bisect safety/s);
+    assert.match(markup, /The last good build.*&lt;script&gt;x.*\(\*Eve\* &amp; co\).*faultline bisect safety/s);
     assert.ok(!markup.includes("<script>x"));
   }
 });
