@@ -57,7 +57,10 @@ async function writePage(folder: string, second: string | undefined): Promise<st
   for (const run of [folder, ...(second === undefined ? [] : [second])]) await requireFinishedRun(run);
   if (second === undefined) {
     const { writeRunReport } = await import("../harness/run/report.ts");
-    return await writeRunReport(folder);
+    const { relinkPage } = await import("../harness/report/dashboard/back-links.ts");
+    const page = await writeRunReport(folder);
+    relinkPage(page);
+    return page;
   }
   const { writePair } = await import("../harness/report/pair/write.ts");
   return writePair(folder, second);

@@ -143,6 +143,8 @@ export type Evidence = Classification & {
   readonly issues?: readonly string[];
   /** For a regression or a missed baseline threshold: the suite's entry whose metric it is. */
   readonly entry?: { readonly plan: string; readonly target: string };
+  /** For the warning of a suspected regression: the suite's entries whose metrics it is about. */
+  readonly suspected?: readonly { readonly plan: string; readonly target: string }[];
   /** For the note that a series continues: the targets that were replaced, which are none if a plan was renamed. */
   readonly replacedTargets?: readonly string[];
   /** If the summary counts the runs of a series: the summary of one such run, without the count. */

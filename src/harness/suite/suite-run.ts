@@ -10,6 +10,7 @@ import { writeDashboard } from "../report/dashboard/write.ts";
 import { noSpaceError } from "../run/disk-watch.ts";
 import { resultOf, Series } from "../run/series/series.ts";
 import { removeConfined, requireConfined } from "../stored/confined-path.ts";
+import { DASHBOARD_FILE } from "../stored/reports-folder.ts";
 import { RUN_FILES } from "../stored/run-files.ts";
 import { appendSuiteRun, readSuiteHistory } from "../stored/suite-history.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
@@ -327,7 +328,9 @@ export class SuiteRunner {
     progress.log(attemptText(recorded));
     if (recorded.folder === null) return this.#removeFolder(attempt);
     if (!passed) await compressData(requireConfined(this.#folder, recorded.folder));
-    pruneSuiteRuns(reportsDir, suite, (text) => progress.log(text));
+    const hasDeleted = pruneSuiteRuns(reportsDir, suite, (text) => progress.log(text));
+    // The dashboard must not link to what is gone, even if this suite run never ends.
+    if (hasDeleted && existsSync(join(reportsDir, DASHBOARD_FILE))) writeDashboard(reportsDir, this.#opened.name);
   }
 
   #removeFolder({ folder }: Attempt): void {

@@ -64,7 +64,16 @@ nightlyTest("a costly keepalive fails a suite, until its printed lines accept it
   const { headline } = JSON.parse(readFileSync(join(out, report, "../comparison.json"), "utf8"));
   const step = "Look for the cause under";
   const pages = ["index.html", report].map((page) => readFileSync(join(out, page), "utf8"));
-  for (const output of [stdout, ...pages]) assert.ok(output.includes(headline) && output.includes(step), stdout);
+  const inWords = headline.replace(
+    "mutant:costly-keepalive, compared with ts",
+    "this build, compared with the previous build",
+  );
+  for (const [output, sentence] of [
+    [stdout, headline],
+    [pages[0], inWords],
+    [pages[1], headline],
+  ])
+    assert.ok(output.includes(sentence) && output.includes(step), stdout);
   assert.ok(comparison.costs.get.ratios.syncs > 0);
 
   const known = join(place.folder, "known-costs.yaml");

@@ -137,7 +137,8 @@ test("a suite tells a change of speed, a shared node and a stall apart", () => {
     runs: [{ part: "plans", plan: "steady", target: "ts", figures: [{ name: "put.run.p50", qualifiers: [STALLED] }] }],
   });
   const head = headOf({ outcome, headline: "", caveats });
-  assert.match(head.caveat, /the host's speed changed\..*other work shared their node\..*the host stalled\.$/);
+  assert.match(head.caveat, /the host's speed changed\..*other work shared their node\.$/);
+  assert.match(head.caveatDetails[2], /^put\.run\.p50 of steady on ts: .*stall/);
   assert.deepEqual(head.warnings, []);
   assert.match(head.caveatDetails[1], /^Timed on a shared node, .*: steady on ts$/);
 });
@@ -179,15 +180,27 @@ test("several waivers of a series keep to the first clauses of what they name", 
   assert.match(waivedLines(decideOutcome([], inSuite))[1], /allows: hunt: 198 of 201 put requests failed/);
 });
 
-test("a suite's caveats qualify a missed threshold, but neither a violation nor a comparison", () => {
-  const headAfter = (kind, entry = {}) => {
-    const outcome = decideOutcome([], [{ subject: "steady on ts", kind, summary: "failed" }]);
-    const figures = [{ name: "put.run.p50", qualifiers: [STALLED] }];
+test("only the caveats of the metric that has failed a suite are in its head", () => {
+  const headAfter = (kind, subject, entry = {}) => {
+    const outcome = decideOutcome([], [{ subject, kind, summary: "failed" }]);
+    const figures = [
+      { name: "put.run.p50", qualifiers: [STALLED] },
+      { name: "put.run.p99", qualifiers: [LATE] },
+    ];
     const runs = [{ part: "plans", plan: "steady", target: "ts", outcome: "failed", figures, ...entry }];
-    return headOf({ outcome, headline: "", caveats: suiteCaveats({ outcome, runs, machine: { probes: [] } }) });
+    const gate = { thresholds: [{ metric: "put.run.p50", text: "put.run.p50 < baseline" }] };
+    const caveats = suiteCaveats({ outcome, runs, gate, machine: { probes: [] } });
+    return headOf({ outcome, headline: "", caveats });
   };
-  assert.match(headAfter("threshold").caveat, /the host stalled/);
-  for (const { caveat, caveatDetails } of [headAfter("violation"), headAfter("regression", { comparison: {} })]) {
+  for (const { caveat } of [
+    headAfter("threshold", "steady on ts: put.run.p50 < baseline"),
+    headAfter("regression", "put.run.p50 of steady on ts"),
+  ])
+    assert.match(caveat, /because the host stalled\.$/);
+  for (const { caveat, caveatDetails } of [
+    headAfter("violation", "steady on ts"),
+    headAfter("regression", "steady on ts", { comparison: {} }),
+  ]) {
     assert.equal(caveat, null);
     assert.match(caveatDetails[0], /put\.run\.p50/);
   }

@@ -32,6 +32,8 @@ export interface TrendLine {
   readonly target: string;
   /** The metric's values on this target, oldest first. */
   readonly points: readonly TrendPoint[];
+  /** The values of runs in which the host stalled. They count for nothing, and a line may have only these. */
+  readonly stalled: readonly TrendPoint[];
   readonly steps: readonly TrendChange[];
   /** What the latest suite run was compared with, and the suite run from which that holds. */
   readonly baseline?: { readonly value: number; readonly suiteRun: Pick<SuiteRun, "startedAt"> };
@@ -41,8 +43,7 @@ export interface TrendPoint {
   readonly suiteRun: SuiteRun;
   readonly run: SuiteEntry;
   readonly value: number;
-  readonly measured: Method;
-  readonly caveat?: string | undefined;
+  readonly measured: SuiteMetric;
   readonly version: PlanFingerprint;
 }
 
@@ -94,8 +95,8 @@ export function trendsOf(suiteRuns: readonly SuiteRun[]): readonly Trend[] {
     for (const run of suiteRun.runs) {
       const plan = successions.renames.latestName(run);
       const target = successions.latestTarget(suiteRun.suite, run);
-      for (const measured of run.figures) {
-        const { name, unit, better, value, caveat } = measured;
+      for (const measured of [...run.figures, ...(run.stalledFigures ?? [])]) {
+        const { name, unit, better, value } = measured;
         const key = JSON.stringify([suiteRun.suite, name, plan]);
         const trend = trends.get(key) ?? {
           suite: suiteRun.suite,
@@ -106,7 +107,7 @@ export function trendsOf(suiteRuns: readonly SuiteRun[]): readonly Trend[] {
         trends.set(key, trend);
         const points = trend.lines.get(target) ?? [];
         trend.lines.set(target, points);
-        points.push({ suiteRun, run, value, measured, caveat, version: versionOf(run) });
+        points.push({ suiteRun, run, value, measured, version: versionOf(run) });
       }
     }
   const latestRuns = new Map(suiteRuns.map((suiteRun) => [suiteRun.suite, suiteRun]));
@@ -114,13 +115,15 @@ export function trendsOf(suiteRuns: readonly SuiteRun[]): readonly Trend[] {
     const { suite, plan, metric } = trend;
     const latest = latestRuns.get(suite) as SuiteRun;
     const accepted = (latest.gate?.accepted ?? []).filter((one) => acceptsMetric(one, metric.name));
-    const lines = [...trend.lines].map(([target, points]) => {
+    const lines = [...trend.lines].map(([target, all]) => {
+      const points = all.filter(({ run, measured }) => run.figures.includes(measured));
+      const stalled = all.filter(({ run, measured }) => run.stalledFigures?.includes(measured));
       const restartsMs = accepted
         .filter((one) => successions.isAcceptedBy(one, { suite, plan, target }))
         .map(({ since }) => Date.parse(since))
         .filter((sinceMs) => sinceMs <= Date.parse(latest.startedAt));
       const groups = [...comparableGroups(countedPoints(points)).values()];
-      return { target, points, steps: groups.flatMap((same) => stepsAmong(same, metric, restartsMs)) };
+      return { target, points, stalled, steps: groups.flatMap((same) => stepsAmong(same, metric, restartsMs)) };
     });
     return { ...trend, lines };
   });

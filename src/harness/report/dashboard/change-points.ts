@@ -6,6 +6,7 @@ import { type Html, html } from "../document/html.ts";
 import { dataTable, type Row } from "../document/table.ts";
 import { metricPhrase } from "../text/metric-change.ts";
 import { regressionSize, speedText } from "../text/regression.ts";
+import { type ReportLinks, reportLink } from "./links.ts";
 import { dayOf } from "./text.ts";
 
 /** Number of changes that are shown expanded; the rest, up to CHANGES_MAX, are collapsed. */
@@ -26,13 +27,13 @@ interface Located {
  * Regressions and improvements, newest first. Metrics that changed together on one target, or with the host, form one
  * group.
  */
-export function stepsTable(trends: readonly Trend[]): Html {
+export function stepsTable(trends: readonly Trend[], links: ReportLinks): Html {
   const changes = changesOf(trends);
   if (changes.length === 0) return html`<p>No change points: no regression or improvement has been confirmed.</p>`;
   const older = changes.slice(EXPANDED, CHANGES_MAX);
-  return html`<p>Confirmed regressions and improvements, including past ones. If the series of a regression has ended, the regression may be marked "no longer checked", and then does not fail the suite. Dates are approximate.</p>
-${table(changes.slice(0, EXPANDED))}
-${older.length === 0 ? null : html`<details><summary>${older.length} earlier changes</summary>${table(older)}</details>`}`;
+  return html`<p>Confirmed regressions and improvements, including past ones. If the series of a regression has ended, the regression may be marked "no longer checked", and then does not fail the suite. Dates are approximate. A linked value opens the report of the run just before or after the change.</p>
+${table(changes.slice(0, EXPANDED), links)}
+${older.length === 0 ? null : html`<details><summary>${older.length} earlier changes</summary>${table(older, links)}</details>`}`;
 }
 
 function changesOf(trends: readonly Trend[]): readonly (readonly [Located, ...Located[]])[] {
@@ -69,7 +70,7 @@ function causeOf({ versions, host }: TrendChange): string {
   return versions === null ? "no version change" : `between ${versions.before} and ${versions.after}`;
 }
 
-function table(changes: readonly (readonly [Located, ...Located[]])[]): Html {
+function table(changes: readonly (readonly [Located, ...Located[]])[], links: ReportLinks): Html {
   const rows = changes.flatMap((located): Row[] => {
     const largest = [...located].sort((a, b) => regressionSize(b.step) - regressionSize(a.step)).slice(0, METRICS_MAX);
     const hidden = located.length - largest.length;
@@ -77,19 +78,19 @@ function table(changes: readonly (readonly [Located, ...Located[]])[]): Html {
       hidden === 0 ? null : html` <span class="soft">(the ${largest.length} largest of ${located.length})</span>`;
     return [
       { heading: html`${dayOf(located[0].step.first.suiteRun)}: ${titleOf(located[0])}${more}` },
-      ...largest.map(row),
+      ...largest.map((one) => row(one, links)),
     ];
   });
   return dataTable([{ title: "metric", kind: "name" }, "before", "after", "change"], rows);
 }
 
-function row({ trend, target, step }: Located): Row {
+function row({ trend, target, step }: Located, links: ReportLinks): Row {
   const { unit, name } = trend.metric;
   const level = (value: number): string => formatMetric({ value, unit });
   return [
     `${metricPhrase(name)} (${trend.plan} on ${target})`,
-    level(step.before),
-    level(step.after),
+    reportLink(step.last.run, links, level(step.before)) ?? level(step.before),
+    reportLink(step.first.run, links, level(step.after)) ?? level(step.after),
     html`<b class="${styleOf(step)}">${formatChange(step.after / step.before)}</b>${stateNote(step)}${hostNote(step)}`,
   ];
 }

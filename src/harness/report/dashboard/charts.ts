@@ -4,42 +4,18 @@ import { methodKey } from "../../metrics/method.ts";
 import { changedKeys } from "../../metrics/trends/plan-versions.ts";
 import { conditionsOf, type Trend, type TrendLine, type TrendPoint } from "../../metrics/trends/trends.ts";
 import { capitalize, formatChange, formatMetric } from "../../model/format.ts";
-import { type Html, html } from "../document/html.ts";
+import type { Html } from "../document/html.ts";
 import { plotGroup } from "../plot/figure.ts";
 import { type LinePlot, type Mark, type PlotSeries, seriesColour } from "../plot/model.ts";
-import { MARK, withCaveat } from "../text/indicative.ts";
+import { caveatClauses } from "../text/baselines.ts";
+import { MARK } from "../text/indicative.ts";
 import { methodChangeText } from "../text/method.ts";
 import { metricPhrase } from "../text/metric-change.ts";
 import { planChangeText } from "../text/regression.ts";
 import { stateNote } from "./change-points.ts";
-import { between, DOTS_MAX, dateAxis, dayOf, RECENT_RUNS } from "./date-axis.ts";
-import type { OpenRegression } from "./regressions.ts";
+import { between, DOTS_MAX, dateAxis, dayOf } from "./date-axis.ts";
+import { pointLink, type ReportLinks } from "./links.ts";
 import { noiseOf, shortLabel } from "./text.ts";
-
-/** One chart per metric and plan, with a line for each target. */
-export function chartsOf(trends: readonly Trend[], plotted: readonly Trend[]): Html {
-  const hidden = trends.length - plotted.length;
-  const targets = targetsOf(trends);
-  const charts = plotted.flatMap((trend) => trendChart(trend, chartId(plotted, trend) as string, targets) ?? []);
-  return html`<div class="charts">${charts}</div>
-${hidden === 0 ? null : html`<p class="soft">${hidden} more charts are omitted: the same metrics for other plans, and metrics no longer tracked. Select two runs to compare all their metrics.</p>`}`;
-}
-
-/** The recent part of a few charts, for the head of a suite. Their ids begin with `id`. Null if there are none. */
-export function leadCharts(chosen: readonly Trend[], id: string, targets: readonly string[]): Html | null {
-  const charts = chosen
-    .map(recentPart)
-    .flatMap((trend, i) => trendChart(trend, `${id}-${i + 1}`, targets, { isBrief: true }) ?? []);
-  if (charts.length === 0) return null;
-  return html`<div class="charts">${charts}</div><p class="legend"><a href="#metrics">All trends</a> <a href="#runs">All runs</a></p>`;
-}
-
-function recentPart(trend: Trend): Trend {
-  const days = new Set(trend.lines.flatMap(({ points }) => points.map(dayOf)));
-  const first = [...days].sort((a, b) => a - b).at(-RECENT_RUNS) ?? -Infinity;
-  const lines = trend.lines.map((line) => ({ ...line, points: line.points.filter((point) => dayOf(point) >= first) }));
-  return { ...trend, lines: lines.filter(({ points }) => points.length > 0) };
-}
 
 /** The id of a trend's chart; null if it is not plotted. */
 export function chartId(plotted: readonly Trend[], trend: Trend | undefined): string | null {
@@ -51,62 +27,42 @@ export function targetsOf(trends: readonly Trend[]): readonly string[] {
   return [...new Set(trends.flatMap(({ lines }) => lines.map(({ target }) => target)))];
 }
 
-/** One target's line, with no change point but its unresolved regression. */
-export function regressionChart(
-  trend: Trend,
-  { run, regression }: OpenRegression,
-  id: string,
-  targets: readonly string[],
-): Html | null {
-  const { last, first, before, after } = regression;
-  const lines = trend.lines.filter(({ target }) => target === run.target).map((line) => ({ ...line, steps: [] }));
-  const label = `${formatChange(after / before)}${labelNote(first.suiteRun.label)}`;
-  return trendChart({ ...trend, lines }, id, targets, {
-    ownMarks: [{ at: between(last, first), kind: "alert", label }],
-  });
-}
-
-interface ChartOptions {
-  readonly ownMarks?: readonly Mark[];
-  /** Only marks a latest value that has a caveat, which the same chart further down spells out. */
-  readonly isBrief?: boolean;
-}
-
-/** A target's place in `targets` gives it the same colour in every chart. */
-function trendChart(
-  trend: Trend,
-  id: string,
-  targets: readonly string[],
-  { ownMarks = [], isBrief = false }: ChartOptions = {},
-): Html | null {
+/** One metric of one plan, with a line for each target. A target's place in `targets` gives it its colour. */
+export function trendChart(trend: Trend, id: string, targets: readonly string[], links: ReportLinks): Html | null {
   const { metric, plan, lines } = trend;
-  const points = lines.flatMap((line) => line.points);
+  const points = lines.flatMap((line) => [...line.points, ...line.stalled]);
   // A change of the host's speed moves every line at once.
   const steps = new Map(lines.flatMap(stepMarks).map((mark) => [`${mark.at} ${mark.label}`, mark]));
-  const marks = [...editMarks(trend.metric.name, lines), ...steps.values(), ...ownMarks];
-  const latest = lines.map(({ target, points }) => {
-    const { value = 0, suiteRun, caveat } = points.at(-1) ?? {};
-    const text = `${formatMetric({ ...metric, value })}${labelNote(suiteRun?.label)}`;
-    return `${target} ${isBrief && caveat !== undefined ? MARK + text : withCaveat(text, caveat)}`;
-  });
+  const marks = [...editMarks(trend.metric.name, lines), ...steps.values()];
+  const stalledLabel = (target: string): string => (lines.length === 1 ? "host stalled" : `${target}, host stalled`);
   const plot: LinePlot = {
     id,
     title: capitalize(metricPhrase(metric.name)),
-    caption: `${metric.name} of ${plan}. Latest: ${latest.join(", ")}`,
+    caption: `${metric.name} of ${plan}. ${latestText(lines)}`,
     kind: "lines",
     unit: metric.unit,
     // A logarithmic scale would omit zeros.
     log: points.every(({ value }) => value > 0),
     tight: true,
     dots: lines.every((line) => line.points.length <= DOTS_MAX),
-    series: lines.flatMap((line) => {
+    series: lines.flatMap((line): readonly PlotSeries[] => {
       const colour = seriesColour(targets.indexOf(line.target));
       const baselineLabel = lines.length === 1 ? "baseline" : `baseline of ${line.target}`;
       return [
         { label: line.target, colour, points: pointsOf(line) },
         { label: baselineLabel, colour, dashed: true, isReference: true, points: baselineOf(line) },
-      ];
+        {
+          label: stalledLabel(line.target),
+          colour: "var(--unknown)",
+          isDot: true,
+          points: line.stalled.flatMap((point) => [placeOf(point), [dayOf(point), null] as const]),
+        },
+      ].filter(({ points }) => points.length > 0);
     }),
+    links: lines.flatMap(({ target, points, stalled }) => [
+      ...points.flatMap((point) => pointLink(target, placeOf(point), point.run, links)),
+      ...stalled.flatMap((point) => pointLink(stalledLabel(target), placeOf(point), point.run, links)),
+    ]),
     halos: {
       label: "host speed",
       colour: "var(--unknown)",
@@ -117,6 +73,20 @@ function trendChart(
     },
   };
   return plotGroup(dateAxis(id, points, marks), [plot], { compact: true });
+}
+
+/** Each line's latest value, and what may have distorted those values. */
+function latestText(lines: readonly TrendLine[]): string {
+  const latest = lines.flatMap(({ target, points, stalled }) => {
+    const [point] = [...points.slice(-1), ...stalled.slice(-1)].toSorted((a, b) => dayOf(b) - dayOf(a));
+    if (point === undefined) return [];
+    const caveats = stalled.includes(point) ? ["the host stalled"] : caveatClauses(point.measured);
+    const value = `${caveats.length === 0 ? "" : MARK}${formatMetric(point.measured)}`;
+    return { text: `${target} ${value}${labelNote(point.suiteRun.label)}`, caveats };
+  });
+  const caveats = [...new Set(latest.flatMap((one) => one.caveats))];
+  const note = caveats.length === 0 ? "" : ` (${MARK} ${caveats.join("; ")})`;
+  return `Latest: ${latest.map(({ text }) => text).join(", ")}${note}`;
 }
 
 /** The line is broken wherever the plan, the method or the kind of host changed: those values are not comparable. */

@@ -8,11 +8,13 @@ import { median } from "../../stats/median.ts";
 import { entryHeadline } from "../text/suite-answer.ts";
 import type { ReportLinks } from "./links.ts";
 import type { DashboardData, RowData } from "./model.ts";
-import { failureAgainstHistory, type RunRow, type SuiteTable } from "./table.ts";
+import { failureAgainstHistory, type RunRow, type SuiteTable, warningAgainstHistory } from "./table.ts";
 import { startTimeOf } from "./text.ts";
 
 /** Significant digits kept of a metric's value: one more than is displayed. */
 const DIGITS = 4;
+/** Older suite runs keep only the displayed digits, because the values are half of a large page. */
+const PRECISE_RUNS = 180;
 const NOISE_VALUES_MIN = 6;
 /** The median difference of two normal values, times this, is three standard deviations of their difference. */
 const NOISE_DIFFERENCES = 3 / 0.6745;
@@ -25,6 +27,7 @@ export function dashboardData(folder: string, tables: readonly SuiteTable[], lin
       const versionOf = planVersionsOf(oldestFirst, new Successions(oldestFirst));
       return {
         suiteRuns: suiteRuns.map(startTimeOf),
+        starts: suiteRuns.map(({ startedAt }) => startedAt),
         rows: rows.map((row) => rowData(row, suiteRuns, versionOf, links)),
       };
     }),
@@ -41,28 +44,34 @@ function rowData(
     runs.map((run, column) => (run === null ? null : of(run, suiteRuns[column] as SuiteRun)));
   const metrics = new Map<string, { readonly metric: SuiteMetric; readonly values: (number | null)[] }>();
   runs.forEach((run, column) => {
-    for (const metric of run?.figures ?? []) {
+    for (const metric of run === null ? [] : shownMetrics(run)) {
       const known = metrics.get(metric.name) ?? { metric, values: new Array<number | null>(runs.length).fill(null) };
       metrics.set(metric.name, known);
-      known.values[column] = Number(metric.value.toPrecision(DIGITS));
+      known.values[column] = Number(metric.value.toPrecision(column < PRECISE_RUNS ? DIGITS : DIGITS - 1));
     }
   });
   return {
     label,
     versions: all(testedBuild),
     plans: all((run) => versionOf(run).id),
-    headlines: all((run, suiteRun) => failureAgainstHistory(run, suiteRun) ?? entryHeadline(run)),
+    headlines: all(
+      (run, suiteRun) =>
+        failureAgainstHistory(run, suiteRun) ?? warningAgainstHistory(run, suiteRun) ?? entryHeadline(run),
+    ),
     commands: all(({ command }) => command),
     reports: all(({ report }) => (report !== null && links.has(report) ? report : null)),
-    metrics: [...metrics.values()].map(({ metric: { name, unit, better }, values }) => ({
-      name,
-      unit,
-      better,
-      values,
-      methods: changesIn(all(({ figures }) => methodKey(figures.find((metric) => metric.name === name) ?? {}))),
-      noise: noiseOf(values),
-    })),
+    metrics: [...metrics.values()].map(({ metric: { name, unit, better }, values }) => {
+      const isOwn = (metric: SuiteMetric): boolean => metric.name === name;
+      const stalled = runs.flatMap((run, column) => (run?.stalledFigures?.some(isOwn) ? [column] : []));
+      const methods = changesIn(all((run) => methodKey(shownMetrics(run).find(isOwn) ?? {})));
+      const noise = noiseOf(values.filter((_, column) => !stalled.includes(column)));
+      return { name, unit, better, values, ...(stalled.length > 0 && { stalled }), methods, noise };
+    }),
   };
+}
+
+function shownMetrics({ figures, stalledFigures = [] }: SuiteEntry): readonly SuiteMetric[] {
+  return [...figures, ...stalledFigures];
 }
 
 /** Estimated from the differences between consecutive suite runs, whose median a few change points do not move. */

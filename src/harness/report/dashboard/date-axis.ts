@@ -6,8 +6,6 @@ import { shortLabel } from "./text.ts";
 
 /** A line with at most this many points has a dot at each. As many of the latest points can have a halo. */
 export const DOTS_MAX = 30;
-/** The number of suite runs that a chart in the head covers. */
-export const RECENT_RUNS = 60;
 /** The room on each side of the points, as a share of their range. */
 const MARGIN = 0.02;
 

@@ -2,7 +2,7 @@
 import { plural } from "../../model/format.ts";
 import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html, raw } from "../document/html.ts";
-import { failureAgainstHistory, type RunRow, type SuiteTable } from "./table.ts";
+import { failureAgainstHistory, type RunRow, type SuiteTable, warningAgainstHistory } from "./table.ts";
 import { MONTHS, noiseOf, shortLabel } from "./text.ts";
 
 /** The cell for each outcome. A page has thousands, so they use short class names and omit the optional end tag. */
@@ -22,7 +22,7 @@ export function runsGrid({ suiteRuns, rows }: SuiteTable, index: number): Html {
   const columns = suiteRuns.toReversed();
   return html`<div class="scroll from-end"><table class="grid" data-suite="${index}"><thead>
 <tr><th scope="row"></th>${months(columns)}</tr>
-<tr><th scope="col">day</th>${columns.map(dayHeading)}</tr>${labelRow(columns)}</thead><tbody>
+${dayRows(columns)}${labelRow(columns)}</thead><tbody>
 ${rows.map(
   ({ label, runs }) => html`<tr><th scope="row">${label}${predecessorsNote(runs)}</th>${raw(
     runs
@@ -37,7 +37,8 @@ ${rows.map(
 
 function cellOf(run: SuiteEntry | null, suiteRun: SuiteRun): string {
   if (run === null) return "<td>";
-  return CELLS[failureAgainstHistory(run, suiteRun) === null ? run.outcome : "failed"];
+  if (failureAgainstHistory(run, suiteRun) !== null) return CELLS.failed;
+  return warningAgainstHistory(run, suiteRun) === null ? CELLS[run.outcome] : "<td class=w>!";
 }
 
 function predecessorsNote(runs: RunRow["runs"]): Html | null {
@@ -52,14 +53,9 @@ function predecessorsNote(runs: RunRow["runs"]): Html | null {
 
 /** Month headings, each spanning the columns of that month. */
 function months(suiteRuns: readonly SuiteRun[]): readonly Html[] {
-  const spans: { month: string; suiteRuns: number }[] = [];
-  for (const { startedAt } of suiteRuns) {
-    const month = startedAt.slice(0, 7);
-    const last = spans.at(-1);
-    if (last?.month === month) last.suiteRuns++;
-    else spans.push({ month, suiteRuns: 1 });
-  }
-  return spans.map(({ month, suiteRuns: length }) => {
+  const monthOf = ({ startedAt }: SuiteRun): string => startedAt.slice(0, 7);
+  return spansOf(suiteRuns, monthOf).map(({ 0: first, length }) => {
+    const month = monthOf(first);
     const name = MONTHS[Number(month.slice(5)) - 1];
     return html`<th scope="colgroup" colspan="${length}"><span>${length < 3 ? (name ?? "") : `${name} ${month.slice(0, 4)}`}</span></th>`;
   });
@@ -74,10 +70,38 @@ function labelRow(suiteRuns: readonly SuiteRun[]): Html | null {
   return html`<tr class="builds"><th scope="row">label</th>${cells}</tr>`;
 }
 
-function dayHeading(suiteRun: SuiteRun): Html {
-  const day = Number(suiteRun.startedAt.slice(8, 10));
+/** Suite runs of one day share its heading, and are told apart by their times. */
+function dayRows(suiteRuns: readonly SuiteRun[]): Html {
+  const dayOf = ({ startedAt }: SuiteRun): number => Number(startedAt.slice(8, 10));
+  const days = spansOf(suiteRuns, ({ startedAt }) => startedAt.slice(0, 10));
+  if (days.length === suiteRuns.length)
+    return html`<tr><th scope="col">day</th>${suiteRuns.map((one) => columnHeading(one, html`${dayOf(one)}`))}</tr>`;
+  const minutes = spansOf(suiteRuns, ({ startedAt }) => startedAt.slice(0, 16));
+  const end = minutes.length === suiteRuns.length ? 16 : 19;
+  const spans = days.map(
+    (same) => html`<th scope="colgroup" colspan="${same.length}"><span>${dayOf(same[0])}</span></th>`,
+  );
+  const times = suiteRuns.map((one) => columnHeading(one, html`<span>${one.startedAt.slice(11, end)}</span>`));
+  return html`<tr><th scope="col">day</th>${spans}</tr>
+<tr class="builds"><th scope="row">time (UTC)</th>${times}</tr>`;
+}
+
+/** The optional end tag is left out, as in the cells. */
+function columnHeading(suiteRun: SuiteRun, text: Html): Html {
   const noise = noiseOf(suiteRun);
-  return noise === ""
-    ? html`<th scope="col">${day}</th>`
-    : html`<th scope="col" class="off" title="${noise}">${day}</th>`;
+  return html`<th scope="col"${noise === "" ? null : html` class="off" title="${noise}"`}>${text}`;
+}
+
+/** Groups the neighbours that have the same key. */
+function spansOf(
+  suiteRuns: readonly SuiteRun[],
+  keyOf: (suiteRun: SuiteRun) => string,
+): readonly (readonly [SuiteRun, ...SuiteRun[]])[] {
+  const spans: [SuiteRun, ...SuiteRun[]][] = [];
+  for (const suiteRun of suiteRuns) {
+    const last = spans.at(-1);
+    if (last !== undefined && keyOf(last[0]) === keyOf(suiteRun)) last.push(suiteRun);
+    else spans.push([suiteRun]);
+  }
+  return spans;
 }

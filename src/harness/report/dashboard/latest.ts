@@ -1,11 +1,12 @@
 /** The dashboard's header: the result of a suite's latest run, and its unresolved regressions. */
 
+import type { SeriesStanding } from "../../metrics/trends/standing.ts";
 import { type Evidence, evidenceOf, statusOf } from "../../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html } from "../document/html.ts";
 import { caveatDetails, qualifiedSummary } from "../text/caveats.ts";
 import { policyLines } from "../text/policy.ts";
-import { UNCHECKED_SUBJECT } from "../text/regression.ts";
+import { SUSPECTED_SUBJECT, UNCHECKED_SUBJECT } from "../text/regression.ts";
 import { entryHeadline } from "../text/suite-answer.ts";
 import { suiteCaveats } from "../text/suite-caveats.ts";
 import { isActionable } from "../text/warnings.ts";
@@ -13,22 +14,16 @@ import { leadOf, suiteHead } from "./head.ts";
 import { issueLinks, type ReportLinks, reportLink } from "./links.ts";
 import { onsetsCard } from "./onsets.ts";
 import { openLimitsCard, type PairedLead, type PairedStanding } from "./paired.ts";
-import {
-  type ChartOf,
-  type OpenRegression,
-  regressionSubject,
-  regressionsCard,
-  type SuiteStanding,
-} from "./regressions.ts";
+import { type ChartOf, regressionSubject, regressionsCard, type SuiteStanding } from "./regressions.ts";
 import { type RunRow, type SuiteTable, streakText } from "./table.ts";
 
-interface SuiteCharts {
+export interface SuiteCharts {
   readonly idOf: ChartOf;
-  /** Draws a regression's chart once more, for the head. */
-  readonly draw: (open: OpenRegression) => Html | null;
+  /** These draw charts for the head, which the rest of the page then leaves out. */
+  readonly draw: (series: SeriesStanding) => Html | null;
   readonly drawPaired: (lead: PairedLead) => Html | null;
   /** The trends that follow a head which is not about a regression. */
-  readonly overview: Html | null;
+  readonly overview: () => Html | null;
 }
 
 /** The head and its trends, then the other failures with their commands, unresolved regressions and warnings. */
@@ -46,15 +41,18 @@ export function latestSuiteRun(
       .filter((row) => row !== lead.row && row.runs[0]?.outcome === outcome)
       .map((row) => runCard(row, suiteRuns, links));
   const known = standing.latest.runs.filter(({ outcome }) => outcome === "known");
-  const findings = findingsOf(standing, paired).filter(({ asCaveat }) => asCaveat === undefined);
+  const isSuspicionShown = standing.suspected.length === 1 && lead.series === standing.suspected[0];
+  const findings = findingsOf(standing, paired).filter(
+    ({ asCaveat, subject }) => asCaveat === undefined && !(isSuspicionShown && subject === SUSPECTED_SUBJECT),
+  );
   const caveats = caveatDetails(suiteCaveats(standing.latest));
   const reasons = findings.filter(({ kind }) => kind !== "warning");
   const notes = notesOf(standing.latest, findings);
   const pairedChart = lead.paired === undefined ? null : charts.drawPaired(lead.paired);
-  const chart = lead.regression === undefined ? pairedChart : charts.draw(lead.regression);
+  const chart = lead.series === undefined ? pairedChart : charts.draw(lead.series);
   return html`<header>
-${suiteHead(lead, standing, paired, chart)}${chart === null ? charts.overview : null}
-${onsetsCard(standing.latest)}${reasons.map(findingCard)}${cardsOf("failed")}${openLimitsCard(paired, lead.paired)}${regressionsCard(standing, paired, charts.idOf)}${cardsOf("inconclusive")}
+${suiteHead(lead, standing, paired, chart)}${chart === null ? charts.overview() : null}
+${onsetsCard(standing.latest)}${reasons.map(findingCard)}${cardsOf("failed")}${openLimitsCard(paired, lead.paired, links)}${regressionsCard(standing, paired, charts.idOf, links)}${cardsOf("inconclusive")}
 ${warningCards(findings.filter(isActionable))}
 ${known.length === 0 ? null : html`<details><summary>Known failures: ${known.length} ${issueLinks(known)}</summary>${cardsOf("known")}</details>`}
 ${caveats.length === 0 ? null : html`<details><summary>Caveats</summary>${caveats.map((text) => html`<p>${text}</p>`)}</details>`}

@@ -8,7 +8,14 @@ import type { Metric } from "../../model/metric.ts";
 export interface DashboardData {
   /** The reports folder, as it was given on the command line. */
   readonly folder: string;
-  readonly suites: readonly { readonly suiteRuns: readonly string[]; readonly rows: readonly RowData[] }[];
+  readonly suites: readonly SuiteData[];
+}
+
+interface SuiteData {
+  /** The start times, for display and as ISO 8601. */
+  readonly suiteRuns: readonly string[];
+  readonly starts: readonly string[];
+  readonly rows: readonly RowData[];
 }
 
 export interface RowData {
@@ -25,6 +32,8 @@ export interface RowData {
 
 export interface MetricData extends Pick<Metric, "name" | "unit" | "better"> {
   readonly values: readonly (number | null)[];
+  /** The indexes of the values that were measured while the host stalled. Absent if there are none. */
+  readonly stalled?: readonly number[];
   /** Each method of measurement, from the index at which it began. Only values of one method are comparable. */
   readonly methods: readonly (readonly [from: number, method: string])[];
   /** The largest logarithmic ratio of two values that counts as noise. Null if there are too few values to tell. */

@@ -10,25 +10,17 @@ import { packed, plotScript } from "../plot/script.ts";
 import { baselineLevel } from "../text/baselines.ts";
 import { TargetNames, targetsOfSuiteRun } from "../text/target-names.ts";
 import { stepsTable } from "./change-points.ts";
-import { chartId, chartsOf, leadCharts, regressionChart, targetsOf } from "./charts.ts";
+import { chartId, targetsOf, trendChart } from "./charts.ts";
 import { dashboardData } from "./data.ts";
-import { RECENT_RUNS } from "./date-axis.ts";
 import { runsGrid } from "./grid.ts";
-import { latestSuiteRun } from "./latest.ts";
+import { latestSuiteRun, type SuiteCharts } from "./latest.ts";
 import { latestMetrics } from "./latest-metrics.ts";
 import type { ReportLinks } from "./links.ts";
 import { suiteRunList } from "./list.ts";
-import {
-  changesOverTime,
-  latestChanges,
-  type PairedLead,
-  type PairedStanding,
-  pairedOverview,
-  pairedStanding,
-} from "./paired.ts";
-import { pairedChart } from "./paired-chart.ts";
+import { changesOverTime, currentCharts, latestChanges, type PairedStanding, pairedStanding } from "./paired.ts";
+import { type PairedChart, pairedChart } from "./paired-chart.ts";
 import { plottedTrends } from "./plotted.ts";
-import { type OpenRegression, type SuiteStanding, suiteStanding } from "./regressions.ts";
+import { type SuiteStanding, suiteStanding } from "./regressions.ts";
 import { DASHBOARD_STYLE } from "./style.ts";
 import { suiteTables } from "./table.ts";
 import { suiteRunBadge } from "./text.ts";
@@ -36,6 +28,11 @@ import { suiteRunBadge } from "./text.ts";
 const CHARTS_MAX = 30;
 /** These fill one row. */
 const LEAD_CHARTS_MAX = 3;
+
+const PAIRED_NOTE =
+  "In a chart of a change, each point compares a suite run's build with the previous build on the same host. The band is the confidence interval, and is pale where too few pairs left it unbounded.";
+const TREND_NOTE =
+  "In a chart of measured values, each baseline is that of the latest kind of host. A red line marks an unresolved regression. A dashed line marks a past regression, an improvement, a change of the host's speed or an edit of the plan. A recent point has a halo if that speed had changed, or a node was shared. A value that was measured while the host stalled stands apart from its line, and enters no baseline.";
 
 interface DashboardInput {
   /** The reports folder, for use in displayed commands. */
@@ -67,38 +64,26 @@ export function dashboardPage(input: DashboardInput, links: ReportLinks): string
   const trends = trendsOf(suiteRuns).map((trend) =>
     withBaselines(withOpenRegressions(trend, standings), standings, names),
   );
-  const trendOf = (suite: string, standing: SeriesStanding): Trend | undefined =>
-    trends.find((trend) => isTrendOf(trend, suite, standing));
-  const regressed = standings.flatMap(({ latest, open, all }) => {
-    const suspected = all.filter(({ suspicion }) => suspicion !== null);
-    return [...open, ...suspected].flatMap((one) => trendOf(latest.suite, one) ?? []);
-  });
+  const regressed = standings.flatMap(({ latest, open, suspected }) =>
+    [...open, ...suspected].flatMap((one) => trends.find((trend) => isTrendOf(trend, latest.suite, one)) ?? []),
+  );
   const plotted = plottedTrends(trends, regressed, CHARTS_MAX);
+  const charts: Charts = { trends, regressed, plotted, links, shown: new Set() };
   const headers = tables.map((table, i) => {
-    const id = `lead-chart-${i + 1}`;
-    const paired = comparisons[i] as PairedStanding;
-    const idOf = (open: OpenRegression): string | null => chartId(plotted, trendOf(table.suite, open));
-    const draw = (open: OpenRegression): Html | null => {
-      const trend = trendOf(table.suite, open);
-      return trend === undefined ? null : regressionChart(trend, open, id, targetsOf(trends));
-    };
-    const drawPaired = ({ chart }: PairedLead): Html | null => (chart ? pairedChart(chart, id, RECENT_RUNS) : null);
-    const { all } = standings[i] as SuiteStanding;
-    const isTracked = (trend: Trend): boolean => all.some((one) => isTrendOf(trend, table.suite, one));
-    const leading = plottedTrends(trends.filter(isTracked), regressed.filter(isTracked), LEAD_CHARTS_MAX);
-    const overview = pairedOverview(paired, id, LEAD_CHARTS_MAX) ?? leadCharts(leading, id, targetsOf(trends));
-    return html`<div class="suite" id="suite-${i + 1}">${latestSuiteRun(table, standings[i] as SuiteStanding, paired, { idOf, draw, drawPaired, overview }, links)}</div>`;
+    const [standing, paired] = [standings[i] as SuiteStanding, comparisons[i] as PairedStanding];
+    const own = headCharts(charts, standing, paired, `lead-chart-${i + 1}`);
+    return html`<div class="suite" id="suite-${i + 1}">${latestSuiteRun(table, standing, paired, own, links)}</div>`;
   });
-  const changes = changesOverTime(comparisons);
+  const isPairedOnly = trends.length === 0 && comparisons.some((one) => one.charts.length > 0);
   const body = html`${suiteLinks(standings)}${tables.length === 0 ? html`<h1>No suite runs yet</h1>` : headers}
 <main>
 ${warnings}
-${latestChanges(comparisons)}${latestMetrics(standings, names)}<h2 id="runs">All runs</h2>
-<p class="legend soft"><span><b class="p">✓</b>passed</span> <span><b class="f">✗</b>failed</span> <span><b class="k">k</b>known failure</span> <span><b class="i">?</b>inconclusive</span> <span><b class="s">–</b>skipped</span> <span><b class="off">7</b>a day with a change of host speed, or a shared node</span></p>
+${chartHelp(trends, comparisons)}${latestChanges(comparisons)}${latestMetrics(standings, names)}<h2 id="runs">All runs</h2>
+<p class="legend soft"><span><b class="p">✓</b>passed</span> <span><b class="w">!</b>passed, but a metric looked worse</span> <span><b class="f">✗</b>failed</span> <span><b class="k">k</b>known failure</span> <span><b class="i">?</b>inconclusive</span> <span><b class="s">–</b>skipped</span> <span><b class="off">7</b>a suite run with a change of host speed, or a shared node</span></p>
 <p class="hint">The latest suite run is on the right. Select a run to see its result, and a second one to compare them.</p>
 ${tables.map((table, i) => html`${suiteHeading(tables.length, table.suite)}${runsGrid(table, i)}`)}
 ${names.legend.length === 0 ? null : html`<details><summary>Targets</summary>${factTable(names.legend)}</details>`}
-${changes}${changes !== null && trends.length === 0 ? null : metricsOverTime(trends, plotted)}
+${changesOverTime(comparisons, charts.shown, links)}${isPairedOnly ? null : metricsOverTime(charts)}
 <h2 id="suite-runs">All suite runs</h2>
 ${suiteRunList([...suiteRuns].reverse(), links)}
 ${others === null ? null : html`<h2 id="other-runs">Runs outside suites</h2>${others}`}
@@ -112,16 +97,67 @@ ${others === null ? null : html`<h2 id="other-runs">Runs outside suites</h2>${ot
   });
 }
 
-function metricsOverTime(trends: readonly Trend[], plotted: readonly Trend[]): Html {
-  const note =
-    trends.length === 0
-      ? 'No metrics yet. A suite tracks those that its file lists under "metrics".'
-      : "Each baseline is that of the latest kind of host. A red line marks an unresolved regression. A dashed line marks a past regression, an improvement, a change of the host's speed or an edit of the plan. A recent point has a halo if that speed had changed, or a node was shared.";
-  return html`<h2 id="metrics">Metrics over time</h2>
-<p class="soft">${note}</p>
-${chartsOf(trends, plotted)}
+/** What the page can plot. */
+interface Charts {
+  readonly trends: readonly Trend[];
+  readonly regressed: readonly Trend[];
+  readonly plotted: readonly Trend[];
+  readonly links: ReportLinks;
+  /** The charts that a suite's head has drawn, so that none appears twice. */
+  readonly shown: Set<Trend | PairedChart>;
+}
+
+/** The charts for the head of one suite. Those without an id of their own get one that begins with `id`. */
+function headCharts(charts: Charts, { latest, all }: SuiteStanding, paired: PairedStanding, id: string): SuiteCharts {
+  const { trends, regressed, plotted, links, shown } = charts;
+  const trendOf = (series: SeriesStanding): Trend | undefined =>
+    trends.find((trend) => isTrendOf(trend, latest.suite, series));
+  const draw = (chart: Trend | PairedChart | undefined, index = 0): Html | null => {
+    if (chart === undefined) return null;
+    shown.add(chart);
+    const own = `${id}-${index + 1}`;
+    if (!("lines" in chart)) return pairedChart(chart, own, links);
+    return trendChart(chart, chartId(plotted, chart) ?? own, targetsOf(trends), links);
+  };
+  const overview = (): Html | null => {
+    const isTracked = (trend: Trend): boolean => all.some((one) => isTrendOf(trend, latest.suite, one));
+    const compared = currentCharts(paired).slice(0, LEAD_CHARTS_MAX);
+    const tracked = plottedTrends(trends.filter(isTracked), regressed.filter(isTracked), LEAD_CHARTS_MAX);
+    const drawn = (compared.length > 0 ? compared : tracked).flatMap((chart, i) => draw(chart, i) ?? []);
+    return drawn.length === 0 ? null : html`<div class="charts">${drawn}</div>`;
+  };
+  return {
+    idOf: (open) => chartId(plotted, trendOf(open)),
+    draw: (series) => draw(trendOf(series)),
+    drawPaired: ({ chart }) => draw(chart),
+    overview,
+  };
+}
+
+/** The links to the page's main parts, and a legend for its charts. */
+function chartHelp(trends: readonly Trend[], comparisons: readonly PairedStanding[]): Html | null {
+  const notes = [
+    ...(comparisons.some(({ charts }) => charts.length > 0) ? [PAIRED_NOTE] : []),
+    ...(trends.length > 0 ? [TREND_NOTE] : []),
+  ];
+  if (notes.length === 0) return null;
+  return html`<p class="legend"><a href="#runs">All runs</a> <a href="#suite-runs">All suite runs</a> <span class="hint">Select a point in a chart to open its report.</span></p>
+<details><summary>How to read the charts</summary>${notes.map((note) => html`<p>${note}</p>`)}</details>
+`;
+}
+
+function metricsOverTime({ trends, plotted, links, shown }: Charts): Html {
+  if (trends.length === 0)
+    return html`<h2 id="metrics">Metrics over time</h2><p class="soft">No metrics yet. A suite tracks those that its file lists under "metrics".</p>`;
+  const rest = plotted.filter((trend) => !shown.has(trend));
+  const hidden = trends.filter((trend) => !shown.has(trend)).length - rest.length;
+  const targets = targetsOf(trends);
+  const drawn = rest.flatMap((trend) => trendChart(trend, chartId(plotted, trend) as string, targets, links) ?? []);
+  const title = trends.some((trend) => shown.has(trend)) ? "More metrics over time" : "Metrics over time";
+  return html`${drawn.length === 0 ? null : html`<h2 id="metrics">${title}</h2><div class="charts">${drawn}</div>`}
+${hidden === 0 ? null : html`<p class="soft">${hidden} more charts are omitted: the same metrics for other plans, and metrics no longer tracked. Select two runs to compare all their metrics.</p>`}
 <h2 id="changes">Change points</h2>
-${stepsTable(trends)}`;
+${stepsTable(trends, links)}`;
 }
 
 function withBaselines(trend: Trend, standings: readonly SuiteStanding[], names: TargetNames): Trend {
@@ -151,7 +187,8 @@ function withOpenRegressions(trend: Trend, standings: readonly SuiteStanding[]):
 /** A regression's `series` keeps its whole target, which the entry that accepts it must name. */
 function shortenStanding(standing: SuiteStanding, names: TargetNames): SuiteStanding {
   const open = standing.open.map((regression) => ({ ...regression, run: names.shorten(regression.run) }));
-  return { ...standing, latest: names.shorten(standing.latest), open };
+  const suspected = standing.suspected.map((one) => ({ ...one, run: names.shorten(one.run) }));
+  return { ...standing, latest: names.shorten(standing.latest), open, suspected };
 }
 
 /** With several suites, the first screen must not hide the failure of one behind the pass of another. */

@@ -22,8 +22,11 @@ import { metricWords } from "../text/metric-change.ts";
 import { certaintyText, changeText, limitText } from "../text/paired-change.ts";
 import { planChangeText } from "../text/regression.ts";
 import { between, DOTS_MAX, dateAxis, dayOf } from "./date-axis.ts";
+import { pointLink, type ReportLinks } from "./links.ts";
 import { dayOf as dayText } from "./text.ts";
 
+/** Beyond half a year of nights, a point's interval is narrower than two pixels. */
+export const RUNS_MAX = 180;
 /** The room above a limit for its label, as a share of the values' range. */
 const LABEL_ROOM = 0.1;
 
@@ -37,9 +40,8 @@ export interface PairedChart extends PairedTrend {
 /** A point with its part of the axis, which reaches halfway to its neighbours. */
 type Column = LimitPoint & Range;
 
-/** Draws the latest `runsMax` points. */
-export function pairedChart(chart: PairedChart, id: string, runsMax: number): Html | null {
-  const points = chart.points.slice(-runsMax);
+export function pairedChart(chart: PairedChart, id: string, links: ReportLinks): Html | null {
+  const points = chart.points.slice(-RUNS_MAX);
   const edits = points.flatMap((point, i) => editBetween(points[i - 1] ?? point, point) ?? []);
   const axis = dateAxis(id, points, [...edits, ...chart.marks]);
   const columns = points.map((point, i): Column => {
@@ -73,6 +75,7 @@ export function pairedChart(chart: PairedChart, id: string, runsMax: number): Ht
     ],
     ...(comparison.costs === undefined && { intervals: { label: "interval", colour, spans: columns.map(spanOf) } }),
     halos: { label: "undecided", colour: "var(--unknown)", points: placesOf("INCONCLUSIVE") },
+    links: points.flatMap((point) => pointLink("change", placeOf(point), point.run, links)),
     limits: limitLines(columns),
   };
   return plotGroup(axis, [plot], { compact: true });

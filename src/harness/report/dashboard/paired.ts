@@ -9,7 +9,7 @@ import {
   trendSubjectOf,
 } from "../../metrics/trends/paired-trends.ts";
 import { seriesSubject } from "../../metrics/trends/standing.ts";
-import { formatChange, plural } from "../../model/format.ts";
+import { capitalize, formatChange, plural } from "../../model/format.ts";
 import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html } from "../document/html.ts";
 import { blockHtml, stepHtml } from "../document/page.ts";
@@ -21,13 +21,14 @@ import { pairedBlocks } from "../text/paired-change.ts";
 import { alsoWorseText } from "../text/paired-headline.ts";
 import { suiteAnswer } from "../text/suite-answer.ts";
 import type { TargetNames } from "../text/target-names.ts";
-import { between, RECENT_RUNS } from "./date-axis.ts";
-import { type PairedChart, pairedChart } from "./paired-chart.ts";
+import { between } from "./date-axis.ts";
+import { type ReportLinks, reportLinks } from "./links.ts";
+import { type PairedChart, pairedChart, RUNS_MAX } from "./paired-chart.ts";
 
 const CHARTS_MAX = 24;
 const OPEN_LIMITS_MAX = 20;
-/** Beyond half a year of nights, a point's interval is narrower than two pixels. */
-const RUNS_MAX = 180;
+/** The headline says what happened, and the line below it spells the targets. */
+const BUILD_NAMES = ["the previous build", "this build"] as const;
 
 /** An unresolved regression, with the short names of targets. */
 interface ShownLimit {
@@ -35,6 +36,8 @@ interface ShownLimit {
   readonly subject: string;
   readonly text: string;
   readonly chart: PairedChart | undefined;
+  /** The comparisons around its start, each with the text of its link. */
+  readonly runs: readonly (readonly [text: string, run: SuiteEntry])[];
 }
 
 /** The comparison that the head can be about, with the short names of targets. */
@@ -110,13 +113,17 @@ export function pairedStanding(latest: SuiteRun, history: readonly SuiteRun[], n
   const shown = (one: OpenLimit): ShownLimit => ({
     ...names.shorten({ subject: openLimitSubject(one), text: openLimitText(one) }),
     chart: chartsBySubject.get(trendSubjectOf(one)),
+    runs: [
+      ...(one.lastGood === null ? [] : [["last good comparison", one.lastGood.run] as const]),
+      ["first bad comparison", one.firstBad.run],
+    ],
   });
   const limits = open.map(shown);
   const accepting = acceptingSteps([...new Set(open.map(({ lastBad }) => lastBad.run))]);
-  const answer = suiteAnswer(latest, open);
+  const answer = suiteAnswer(latest, open, BUILD_NAMES);
   return {
     lead: answer && {
-      ...names.shorten({ run: answer.run, headline: answer.headline }),
+      ...names.shorten({ run: answer.run, headline: capitalize(answer.headline) }),
       alsoWorse: alsoWorseText(answer.change, answer.run.comparison?.changes ?? []),
       steps: [...answer.steps, ...accepting],
       chart: chartsBySubject.get(seriesSubject({ ...answer.run, metric: answer.change.metric })),
@@ -131,25 +138,25 @@ export function pairedStanding(latest: SuiteRun, history: readonly SuiteRun[], n
   };
 }
 
-/** The first few charts, for the head of a suite. Null unless its latest run has a comparison. */
-export function pairedOverview({ latest, charts }: PairedStanding, id: string, chartsMax: number): Html | null {
+/** The charts of the latest suite run's comparisons, the most important first. */
+export function currentCharts({ latest, charts }: PairedStanding): readonly PairedChart[] {
   const compared = new Set(latest.runs.filter(({ part }) => part === "compare").map(({ plan }) => plan));
-  const listed = charts.filter(({ plan }) => compared.has(plan));
-  if (listed.length === 0) return null;
-  const drawn = listed
-    .slice(0, chartsMax)
-    .flatMap((chart, i) => pairedChart(chart, `${id}-${i + 1}`, RECENT_RUNS) ?? []);
-  return html`<div class="charts">${drawn}</div><p class="legend"><a href="#paired">All changes against the previous build</a> <a href="#runs">All runs</a></p>`;
+  return charts.filter(({ plan }) => compared.has(plan));
 }
 
 /** The unresolved regressions except that of `lead`, which the head shows together with the steps for all of them. */
-export function openLimitsCard({ limits, steps }: PairedStanding, lead: PairedLead | undefined): Html | null {
+export function openLimitsCard(
+  { limits, steps }: PairedStanding,
+  lead: PairedLead | undefined,
+  links: ReportLinks,
+): Html | null {
   const others = limits.filter((limit) => limit !== lead?.limit);
   if (others.length === 0) return null;
-  const texts = others.slice(0, OPEN_LIMITS_MAX).map(({ text }) => text);
-  if (others.length > texts.length) texts.push(`Omitted: ${plural(others.length - texts.length, "smaller change")}`);
+  const texts = others.slice(0, OPEN_LIMITS_MAX).map(({ text, runs }) => html`${text}. ${reportLinks(runs, links)}`);
+  if (others.length > texts.length)
+    texts.push(html`Omitted: ${plural(others.length - texts.length, "smaller change")}.`);
   return html`<section class="regressions"><h2>${plural(others.length, lead?.limit === undefined ? "unresolved regression" : "more unresolved regression")} against the previous build</h2>
-${texts.map((text) => html`<p>${text}.</p>`)}${lead === undefined ? steps.map(stepHtml) : null}</section>
+${texts.map((text) => html`<p>${text}</p>`)}${lead === undefined ? steps.map(stepHtml) : null}</section>
 `;
 }
 
@@ -162,20 +169,22 @@ export function latestChanges(standings: readonly PairedStanding[]): Html | null
   return tables.length === 0 ? null : html`<h2>Latest paired changes</h2>${tables}`;
 }
 
-/** Null if no suite has compared anything. */
-export function changesOverTime(standings: readonly PairedStanding[]): Html | null {
+/** The charts that the heads have not `shown`. Null if there are none. */
+export function changesOverTime(
+  standings: readonly PairedStanding[],
+  shown: ReadonlySet<object>,
+  links: ReportLinks,
+): Html | null {
   const sections = standings.flatMap(({ latest, charts }, suite) => {
-    if (charts.length === 0) return [];
-    const drawn = charts
+    const rest = charts.filter((chart) => !shown.has(chart));
+    if (rest.length === 0) return [];
+    const drawn = rest
       .slice(0, CHARTS_MAX)
-      .flatMap((chart, i) => pairedChart(chart, `paired-${suite + 1}-${i + 1}`, RUNS_MAX) ?? []);
-    const omitted = charts.length - drawn.length;
+      .flatMap((chart, i) => pairedChart(chart, `paired-${suite + 1}-${i + 1}`, links) ?? []);
+    const omitted = rest.length - drawn.length;
     return html`${headingOf(latest, standings)}<div class="charts">${drawn}</div>${omitted === 0 ? null : html`<p class="soft">Omitted: ${plural(omitted, "more chart")}.</p>`}`;
   });
-  if (sections.length === 0) return null;
-  return html`<h2 id="paired">Paired changes over time</h2>
-<p class="soft">Each point compares a suite run's build with the previous build on the same host. The band is the confidence interval, and is pale where too few pairs left it unbounded.</p>
-${sections}`;
+  return sections.length === 0 ? null : html`<h2 id="paired">More paired changes over time</h2>${sections}`;
 }
 
 function headingOf({ suite }: SuiteRun, standings: readonly PairedStanding[]): Html | null {

@@ -33,7 +33,8 @@ export function plottedTrends(trends: readonly Trend[], regressed: readonly Tren
 
 /** The start time of the latest suite run that has this metric. */
 function lastSeen({ lines }: Trend): string {
-  return lines.map(({ points }) => points.at(-1)?.suiteRun.startedAt ?? "").reduce((a, b) => (b > a ? b : a), "");
+  const latest = lines.flatMap(({ points, stalled }) => [...points.slice(-1), ...stalled.slice(-1)]);
+  return latest.map(({ suiteRun }) => suiteRun.startedAt).reduce((a, b) => (b > a ? b : a), "");
 }
 
 function stepsIn({ lines }: Trend): number {

@@ -18,6 +18,7 @@ import {
   onsetText,
   regressionSize,
 } from "../text/regression.ts";
+import { type ReportLinks, reportLinks } from "./links.ts";
 import type { PairedStanding } from "./paired.ts";
 import { dayOf } from "./text.ts";
 
@@ -29,11 +30,17 @@ export interface OpenRegression extends SeriesStanding {
   readonly regression: Regression;
 }
 
+export interface SuspectedRegression extends SeriesStanding {
+  readonly suspicion: NonNullable<SeriesStanding["suspicion"]>;
+}
+
 /** How a suite's metrics stand after its latest run. */
 export interface SuiteStanding {
   readonly latest: SuiteRun;
   /** Certain regressions before doubtful ones, and the largest first. */
   readonly open: readonly OpenRegression[];
+  /** The largest first. */
+  readonly suspected: readonly SuspectedRegression[];
   readonly all: readonly SeriesStanding[];
   readonly metrics: number;
   /** Number of metrics in which a regression could not have been found. */
@@ -56,31 +63,58 @@ export function suiteStanding(latest: SuiteRun, history: readonly SuiteRun[]): S
   const open = all
     .filter((one): one is OpenRegression => one.regression !== null)
     .sort((a, b) => doubt(a) - doubt(b) || regressionSize(b.regression) - regressionSize(a.regression));
-  return { latest, open, all, metrics: all.length, unchecked: all.filter(({ isChecked }) => !isChecked).length };
+  const suspected = all
+    .filter((one): one is SuspectedRegression => one.suspicion !== null)
+    .sort((a, b) => regressionSize(b.suspicion) - regressionSize(a.suspicion));
+  return {
+    latest,
+    open,
+    suspected,
+    all,
+    metrics: all.length,
+    unchecked: all.filter(({ isChecked }) => !isChecked).length,
+  };
 }
 
 /** The subject of a regression's evidence in its suite run's outcome. */
-export function regressionSubject({ run, series }: OpenRegression): string {
+export function regressionSubject({ run, series }: SeriesStanding): string {
   return seriesSubject({ ...series, target: run.target });
+}
+
+/** The links to the reports around a regression's start, and to its latest one. */
+export function regressionLinks({ last, first, latest }: Regression, links: ReportLinks): Html | null {
+  return reportLinks(
+    [
+      ["last good run", last.run],
+      ["first bad run", first.run],
+      ["latest run", latest.run],
+    ],
+    links,
+  );
 }
 
 /** The id of the chart that shows a regression, or null if it has none. */
 export type ChartOf = (open: OpenRegression) => string | null;
 
 /** Null if the suite tracks no metrics. */
-export function regressionsCard(standing: SuiteStanding, paired: PairedStanding, chartOf: ChartOf): Html | null {
-  const { open, metrics, unchecked } = standing;
+export function regressionsCard(
+  standing: SuiteStanding,
+  paired: PairedStanding,
+  chartOf: ChartOf,
+  links: ReportLinks,
+): Html | null {
+  const { open, suspected, metrics, unchecked } = standing;
   if (metrics === 0) return null;
   const caveat = html`<span class="soft">${formatCount(unchecked)} of ${formatCount(metrics)} metrics could not be checked for regressions: not measured, or fewer than ${BASELINE_MIN} earlier values of this plan on this kind of host.</span>`;
   if (open.length === 0) {
     const coarse = coarseSeriesText(standing.all, standing.latest);
     const isPaired = paired.charts.some(({ isCurrent }) => isCurrent);
-    const isClear = unchecked < metrics && paired.limits.length === 0 && !paired.hasWarning;
+    const isClear = unchecked < metrics && suspected.length === 0 && paired.limits.length === 0 && !paired.hasWarning;
     const finding = html`<b>No unresolved regression${coarse === null || isPaired ? "" : ", but a large one could go unnoticed"}.</b> `;
     return html`<p class="no-regression">${isClear ? finding : null}${coarse === null ? null : `${coarse} `}${unchecked === 0 ? null : caveat}</p>
 `;
   }
-  const table = (some: readonly OpenRegression[]): Html => regressionsTable(some, chartOf);
+  const table = (some: readonly OpenRegression[]): Html => regressionsTable(some, chartOf, links);
   const listed = open.slice(0, LISTED_MAX);
   const rest = listed.slice(EXPANDED);
   const hints = listed.map(
@@ -95,7 +129,7 @@ ${unchecked === 0 ? null : html`<p>${caveat}</p>`}</section>
 }
 
 /** Regressions that began together share a heading. */
-function regressionsTable(open: readonly OpenRegression[], chartOf: ChartOf): Html {
+function regressionsTable(open: readonly OpenRegression[], chartOf: ChartOf, links: ReportLinks): Html {
   const groups = new Map<string, Row[]>();
   for (const one of open) {
     const { run, series, regression } = one;
@@ -107,9 +141,19 @@ function regressionsTable(open: readonly OpenRegression[], chartOf: ChartOf): Ht
       levelText(regression, "before"),
       levelText(regression, "after"),
       html`<b class="${doubt === "" ? "worse" : "host"}">${formatChange(regression.after / regression.before)}</b>`,
+      regressionLinks(regression, links) ?? html`<span class="soft">no longer kept</span>`,
     ];
     groups.set(heading, [...(groups.get(heading) ?? []), row]);
   }
   const rows = [...groups].flatMap(([heading, some]) => [{ heading }, ...some]);
-  return dataTable([{ title: "metric", kind: "name" }, "baseline", `last ${CONFIRMING_RUNS} runs`, "change"], rows);
+  return dataTable(
+    [
+      { title: "metric", kind: "name" },
+      "baseline",
+      `last ${CONFIRMING_RUNS} runs`,
+      "change",
+      { title: "reports", kind: "text" },
+    ],
+    rows,
+  );
 }

@@ -1,7 +1,8 @@
 /** Arranges the suite history as one table per suite, and finds failure streaks. */
 import { Successions } from "../../metrics/trends/successions.ts";
 import { isSameSource } from "../../model/build.ts";
-import { type SuiteEntry, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
+import type { Evidence } from "../../model/outcome.ts";
+import { runSubject, type SuiteEntry, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
 import { qualifiedSummary } from "../text/caveats.ts";
 import { dayOf } from "./text.ts";
 
@@ -64,6 +65,18 @@ export function failureAgainstHistory(run: SuiteEntry, { outcome }: SuiteRun): s
   if ((run.outcome !== "passed" && run.outcome !== "known") || run.part === "search") return null;
   const reason = outcome?.reasons.find(({ entry }) => entry?.plan === run.plan && entry.target === run.target);
   return reason === undefined ? null : qualifiedSummary(reason);
+}
+
+/** The warning that an entry's metrics look worse, although that did not fail the suite. Else null. */
+export function warningAgainstHistory(run: SuiteEntry, { outcome }: SuiteRun): string | null {
+  if (run.outcome !== "passed" || run.part === "search") return null;
+  const warning = outcome?.notes.find((note) => entriesOf(note).some((entry) => runSubject(entry) === runSubject(run)));
+  return warning === undefined ? null : qualifiedSummary(warning);
+}
+
+/** The entries whose metrics a suite run's warning is about. */
+export function entriesOf({ entry, suspected = [] }: Evidence): readonly Pick<SuiteEntry, "plan" | "target">[] {
+  return entry === undefined ? suspected : [entry];
 }
 
 /**

@@ -10,14 +10,18 @@ import { addSecretsOfRun } from "../../stored/quoted-secrets.ts";
 import { DASHBOARD_FILE } from "../../stored/reports-folder.ts";
 import { RunFileError } from "../../stored/run-file-error.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE, skippedLinesText } from "../../stored/suite-history.ts";
+import { linkPages } from "./back-links.ts";
 import { findOtherRuns, otherRunsList } from "./other-runs.ts";
 import { dashboardPage } from "./page.ts";
 
 /** Maximum number of suite runs on the dashboard: over two years of nightly runs. Older ones stay in the history. */
 const SUITE_RUNS_MAX = 800;
 
-/** Writes index.html from the suite history and the runs in `reportsDir`. Returns its path. Throws system errors. */
-export function writeDashboard(reportsDir: string): string {
+/**
+ * Writes index.html from the suite history and the runs in `reportsDir`, and links the suite runs' pages to it. Returns
+ * its path. `running` is the folder of a suite run that is not in the history yet. Throws system errors.
+ */
+export function writeDashboard(reportsDir: string, running?: string): string {
   const stored = readSuiteHistory(reportsDir);
   for (const suiteRun of stored.suiteRuns.slice(-SUITE_RUNS_MAX)) addSecretsOfFailures(reportsDir, suiteRun);
   const history = redact(stored);
@@ -37,13 +41,14 @@ export function writeDashboard(reportsDir: string): string {
   ];
   const others = otherRunsList(
     reportsDir,
-    findOtherRuns(reportsDir, new Set(history.suiteRuns.map(({ night }) => night))),
+    findOtherRuns(reportsDir, new Set([...history.suiteRuns.map(({ night }) => night), ...(running ? [running] : [])])),
   );
   const path = join(reportsDir, DASHBOARD_FILE);
   replaceFile(
     path,
     dashboardPage({ folder: reportsDir, suiteRuns, history: history.suiteRuns, missing, others }, links),
   );
+  for (const suiteRun of new Map(suiteRuns.map((one) => [one.night, one])).values()) linkPages(reportsDir, suiteRun);
   return path;
 }
 

@@ -38,6 +38,7 @@ export type HeadSource = Pick<
   | "headline"
   | "success"
   | "caveats"
+  | "choosesCaveats"
   | "proof"
   | "measured"
   | "explainsDoubts"
@@ -166,9 +167,11 @@ export function nextStepsOf(outcome: Outcome): readonly NextStep[] {
 }
 
 /** The document's own caveats, and those of the thresholds that have decided its outcome. */
-function caveatsOf({ outcome, caveats = [] }: HeadSource): readonly Caveat[] {
+function caveatsOf({ outcome, caveats = [], choosesCaveats = false }: HeadSource): readonly Caveat[] {
   const decisive = outcome.status === "PASS" ? outcome.notes : outcome.reasons;
-  return [...caveats, ...valueCaveats(decisive.map(({ subject, qualifiers }) => ({ name: subject, qualifiers })))];
+  const isDetail = choosesCaveats && outcome.status === "PASS";
+  const ofValues = valueCaveats(decisive.map(({ subject, qualifiers }) => ({ name: subject, qualifiers })));
+  return [...caveats, ...ofValues.map((caveat) => ({ ...caveat, isDetail }))];
 }
 
 /** A stall or a lower bound that has made the result inconclusive is its reason, and is not said again as a caveat. */

@@ -44,6 +44,8 @@ export interface ResultDocument {
   readonly warnings?: readonly string[];
   /** What qualifies the result. All share one line, which also stands for any warning that is the detail of one. */
   readonly caveats?: readonly Caveat[];
+  /** Whether `caveats` has all that bear on the headline of a pass, so that its notes only add details. */
+  readonly choosesCaveats?: boolean;
   /** The command line that reproduces the result. It is also added to the details of each piece of evidence. */
   readonly command?: string;
   /** The object that `--json` prints, with `outcome` added. */

@@ -21,6 +21,9 @@ import {
 } from "./scale.ts";
 
 const DAY_NS = DAY_MS * 1e6;
+const MINUTE_NS = 60e9;
+/** The ticks of a shorter range of dates have seconds. */
+const MINUTES_MIN = 3;
 const TICKS_MAX = 10;
 /** From this many days on, ticks are dates only: a narrow plot hides every other tick, which could be all the dates. */
 const DATED_DAYS_MIN = 2;
@@ -83,7 +86,15 @@ function ticksIn({ unit, epochMs }: Axis, view: View): readonly (readonly [value
     const days = ticksOf(view, TICKS_MAX).filter(Number.isInteger);
     if (view.to - view.from >= DATED_DAYS_MIN) return days.map((day) => [day, tickText(unit, day)]);
     // Round fractions of a day are not round times of day.
-    const ticks = wallClockTicks({ from: view.from * DAY_NS, to: view.to * DAY_NS }, 0, TICKS_MAX);
+    const range = { from: view.from * DAY_NS, to: view.to * DAY_NS };
+    const minutes = (range.to - range.from) / MINUTE_NS;
+    if (minutes < MINUTES_MIN)
+      return wallClockTicks(range, 0, MINUTES_MIN + 1).map((ns) => [
+        ns / DAY_NS,
+        wallClockText(0, ns).replace(".000", ""),
+      ]);
+    // Ticks that are under a minute apart would repeat their labels.
+    const ticks = wallClockTicks(range, 0, Math.min(TICKS_MAX, Math.floor(minutes)));
     return ticks.map((ns) => [ns / DAY_NS, tickText(unit, ns / DAY_NS)]);
   }
   if (view.isWallClock !== true || epochMs === undefined) {

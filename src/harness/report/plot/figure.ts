@@ -59,6 +59,6 @@ function figure(plot: Plot, axis: Axis, isCompact: boolean): Html {
   });
   return html`<figure class="plot of-${plot.kind}" id="${plot.id}"><figcaption><h3>${plot.title}</h3>${plot.caption === undefined ? null : html` ${plot.caption}`}</figcaption>
 <ul class="keys">${keys}</ul>
-<div class="canvas" role="group" aria-label="${plot.title}">${drawPlot(plot, axis, view)}</div></figure>
+<div class="canvas" role="group" aria-label="${plot.title}">${drawPlot(plot.kind === "lines" ? { ...plot, links: [] } : plot, axis, view)}</div></figure>
 `;
 }

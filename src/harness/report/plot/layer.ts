@@ -23,6 +23,8 @@ export interface Stop extends Range {
   /** The vertical centre in pixels; absent if the stop covers the whole height. */
   readonly y?: number;
   readonly lines: readonly TooltipLine[];
+  /** The page that Enter opens. */
+  readonly href?: string | undefined;
 }
 
 export interface TooltipLine {

@@ -13,7 +13,7 @@ import {
   xOf,
   yOf,
 } from "./layer.ts";
-import type { IntervalSpan, LinePlot, PlotSeries, Unit } from "./model.ts";
+import type { IntervalSpan, LinePlot, PlotSeries, PointLink, Unit } from "./model.ts";
 import { clamp, fittedScale, percent, positionOf, type Scale, valueText } from "./scale.ts";
 
 const HEIGHT = 150;
@@ -71,11 +71,19 @@ export function lineLayer(plot: LinePlot, view: Scale, hidden: ReadonlySet<strin
     const isEarly = positionOf(view, limit.to) < 0.5;
     return html`<span class="limit${isEarly ? " early" : ""}" style="${extent(view, limit)};top:${yOf(scale, height, limit.value)}px">${limit.label}</span>`;
   });
+  const links = (plot.links ?? []).filter(
+    ({ series: label, at: [x, y] }) => !hidden.has(label) && x >= view.from && x <= view.to && isDrawn(plot, y),
+  );
   return {
     height,
     shapes: [...axis.shapes, ...band, ...behind, ...paths],
-    labels: [...axis.labels, ...limitLabels, ...peakLabels(series, unit, view, scale)],
-    stops: () => stopsOf(plot, series, view),
+    labels: [
+      ...axis.labels,
+      ...links.map((link) => anchorOf(link, view, scale, height)),
+      ...limitLabels,
+      ...peakLabels(series, unit, view, scale),
+    ],
+    stops: () => stopsOf(plot, series, links, view),
   };
 }
 
@@ -93,6 +101,11 @@ function peakLabels(series: readonly PlotSeries[], unit: Unit, view: Scale, scal
     const value = peak === highest ? html`<b>${valueText(unit, peak.y)}</b>` : null;
     return html`<span class="peak${position > 0.5 ? " late" : ""}" style="left:${percent(position)};color:${peak.colour}">▲${value}</span>`;
   });
+}
+
+/** The keyboard reaches a link through its stop, because a chart has too many for the Tab key. */
+function anchorOf({ at: [x, y], href }: PointLink, view: Scale, scale: Scale, height: number): Html {
+  return html`<a class="point" href="${href}" tabindex="-1" aria-label="report" style="left:${percent(positionOf(view, x))};top:${yOf(scale, height, y)}px"></a>`;
 }
 
 /** An unbounded interval reaches the plot's edge, as a wide one may, so it is paler. */
@@ -126,16 +139,22 @@ function visible(points: Points, { from, to }: Scale): Points {
 }
 
 /** A stop at every point. Series need not share their x values, so each contributes its nearest point. */
-function stopsOf(plot: LinePlot, series: readonly PlotSeries[], view: Scale): readonly Stop[] {
+function stopsOf(
+  plot: LinePlot,
+  series: readonly PlotSeries[],
+  links: readonly PointLink[],
+  view: Scale,
+): readonly Stop[] {
   const xs = new Set(series.flatMap(({ points }) => points.flatMap(([x, y]) => (isDrawn(plot, y) ? [x] : []))));
   return [...xs]
     .filter((x) => x >= view.from && x <= view.to)
     .map((x) => ({
       from: x,
       to: x,
+      href: links.find(({ at }) => at[0] === x)?.href,
       lines: [
         ...series.flatMap((key) => {
-          const y = nearest(key.points, x, plot.dots === true && !key.isReference);
+          const y = nearest(key.points, x, (plot.dots === true || key.isDot === true) && !key.isReference);
           return isDrawn(plot, y) ? [{ key, text: key.label, value: valueText(plot.unit, y) }] : [];
         }),
         ...intervalAt(plot, x),

@@ -89,9 +89,18 @@ export interface LinePlot extends Titled {
   readonly series: readonly PlotSeries[];
   /** A halo behind those points of the series that deserve less trust, in any order. */
   readonly halos?: LegendKey & { readonly points: readonly (readonly [x: number, y: number])[] };
+  /** The points that open a page. Only the page's script draws their links, which would enlarge the static plot. */
+  readonly links?: readonly PointLink[];
   readonly limits?: readonly LimitLine[];
   /** The confidence intervals of a plot's only line, as a band behind it. They do not extend the vertical axis. */
   readonly intervals?: LegendKey & { readonly spans: readonly IntervalSpan[] };
+}
+
+export interface PointLink {
+  /** The label of the point's series. */
+  readonly series: string;
+  readonly at: readonly [x: number, y: number];
+  readonly href: string;
 }
 
 /** The interval of the point within this range. A null end is unbounded. */

@@ -62,6 +62,7 @@ export const PLOT_STYLE: string = `
 .of-notes > i { border-left: 1px dashed; } .of-alerts > i { border-left: 2px solid; margin-left: -1px; }
 .canvas .of-bands { height: 19px; line-height: 20px; }
 .of-bands { color: var(--band-ink); font-weight: 600; } .of-alerts, .of-alerts a { color: var(--invalid); font-weight: 600; }
+.canvas .point { width: 18px; height: 18px; margin: -9px; border-radius: 50%; z-index: 2; cursor: pointer; } .canvas .point:hover { border: 2px solid var(--ink); }
 .canvas .cursor { border-left: 1px solid var(--ink); opacity: .5; } .canvas .selection { background: var(--ink); opacity: .12; }
 .canvas .area > .focus { outline: 2px solid var(--ink); height: 10px; margin-top: -5px; min-width: 2px; }
 .zoom { display: none; position: sticky; top: var(--nav, 0); z-index: 3; align-items: center; gap: 4px; padding: 6px 16px; font-size: 13px;

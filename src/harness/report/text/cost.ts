@@ -42,7 +42,7 @@ export function shortRatioText(ratio: number): string {
 }
 
 /** A ratio for a sentence: "1.5 times", "at least 14 times". */
-export function timesText(ratio: number, bound?: RatioBound): string {
+function timesText(ratio: number, bound?: RatioBound): string {
   return `${bound === undefined ? "" : BOUND_WORDS[bound]}${factorText(ratio)} times`;
 }
 

@@ -14,8 +14,12 @@ import type { NextStep } from "../document/result.ts";
 import { metricWords } from "./metric-change.ts";
 import { otherLimitSteps, rangeStep, slowerFunctionSteps } from "./onset.ts";
 import { certaintyText, changeText, limitText } from "./paired-change.ts";
+import type { Names } from "./paired-headline.ts";
 import { causeStep, raisedLimits } from "./paired-steps.ts";
 import { dateOf } from "./regression.ts";
+
+/** The subject of the warning that an entry with an unresolved regression was left out. */
+export const LEFT_OUT_SUBJECT = "not compared";
 
 export function openLimitSubject({ run, lastBad }: OpenLimit): string {
   return `limit ${lastBad.change.limit.text} of ${runSubject(run)}`;
@@ -33,10 +37,11 @@ export function openLimitText({ run, current, firstBad, lastBad }: OpenLimit): s
 }
 
 /** The headline for a limit that an earlier suite run has failed, and that the current one has not decided. */
-export function openLimitHeadline({ run, lastBad }: OpenLimit): string {
+export function openLimitHeadline({ run, lastBad }: OpenLimit, names?: Names): string {
   const { change, comparison, suiteRun } = lastBad;
-  const size = `${metricWords(change.metric)} was ${changeText(change)} against ${comparison.pinned.target}`;
-  return `${run.target} has not shown that a regression is fixed: ${size} on ${dateOf(suiteRun)}`;
+  const [previous, name] = names ?? [comparison.pinned.target, run.target];
+  const size = `${metricWords(change.metric)} was ${changeText(change)} against ${previous}`;
+  return `${name} has not shown that a regression is fixed: ${size} on ${dateOf(suiteRun)}`;
 }
 
 /**

@@ -11,7 +11,7 @@ import { metricWords } from "./metric-change.ts";
 import { changeText, endsOf, limitText } from "./paired-change.ts";
 
 /** The display names of the baseline and of the build under test. */
-type Names = readonly [string, string];
+export type Names = readonly [string, string];
 
 /** Two-sided, so equal builds look worse in one of the seven default metrics in under 2 % of comparisons. */
 const NOISE_P_VALUE = 0.005;

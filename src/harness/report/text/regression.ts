@@ -25,15 +25,19 @@ export function levelText(
   return `${value < floorOf(measured) * 1.001 ? "at most " : ""}${formatMetric({ ...measured, value })}`;
 }
 
+/** For example "median get latency rose from 2.00 ms to 6.00 ms (3.00 times)". */
+export function levelChangeText(metric: string, change: Pick<Regression, "first" | "before" | "after">): string {
+  const { before, after } = change;
+  const levels = `from ${levelText(change, "before")} to ${levelText(change, "after")}`;
+  return `${metricPhrase(metric)} ${after > before ? "rose" : "fell"} ${levels} (${formatChange(after / before)})`;
+}
+
 /** For example "reads on ts has regressed: median get latency rose from 2.00 ms to 6.00 ms (3.00 times)". */
 export function regressionHeadline(run: SuiteEntry, metric: string, regression: Regression): string {
-  const { before, after } = regression;
-  const levels = `from ${levelText(regression, "before")} to ${levelText(regression, "after")}`;
-  const change = `${metricPhrase(metric)} ${after > before ? "rose" : "fell"} ${levels} (${formatChange(after / before)})`;
   const finding = hasMeasured(run, metric)
     ? `${doubtText(regression) === "" ? "has" : "may have"} regressed`
     : "was not measured, so an earlier regression remains unresolved";
-  return `${runSubject(run)} ${finding}: ${change}`;
+  return `${runSubject(run)} ${finding}: ${levelChangeText(metric, regression)}`;
 }
 
 /** The builds between which the regression began, and the Node versions if they differ too. */
@@ -130,6 +134,9 @@ function buildOf({ run, suiteRun }: MetricPoint): string {
 export function hasMeasured({ figures }: SuiteEntry, metric: string): boolean {
   return figures.some(({ name }) => name === metric);
 }
+
+/** The subject of the warning about suspected regressions. */
+export const SUSPECTED_SUBJECT = "unconfirmed values";
 
 /** The subject of the warning that metrics were not checked for regressions. */
 export const UNCHECKED_SUBJECT = "regressions";

@@ -1,21 +1,45 @@
 /** The caveats of a suite run, which the terminal, Markdown and the trend dashboard share. */
+import { seriesSubject } from "../../metrics/trends/standing.ts";
 import { type Caveat, caveatOf } from "../../model/caveats.ts";
+import { leadingReason } from "../../model/outcome.ts";
 import { leadingRun, runSubject, type SuiteRun } from "../../model/suite-run.ts";
 import { hostNoiseText } from "../dashboard/text.ts";
 import { noteCaveats, valueCaveats } from "./caveats.ts";
+import { passAnswer } from "./suite-pass.ts";
 
-export function suiteCaveats(suiteRun: SuiteRun): readonly Caveat[] {
-  const { runs, outcome } = suiteRun;
-  const change = hostNoiseText(suiteRun);
+/**
+ * Only the caveats that bear on the headline reach the head: those of the host, and those of the run or the metric that
+ * the headline is about. The table of metrics shows the others. `series` is the subject of a metric that the headline
+ * is about although it is no reason against a pass.
+ */
+export function suiteCaveats(suiteRun: SuiteRun, series?: string): readonly Caveat[] {
+  const { runs, outcome, gate } = suiteRun;
+  const subject = series ?? (outcome && leadingReason(outcome))?.subject;
+  const isQualified = series !== undefined || mayQualifyResult(suiteRun);
   const values = runs.flatMap((run) =>
-    run.figures.map(({ name, qualifiers }) => ({ name: `${name} of ${runSubject(run)}`, qualifiers })),
+    [...run.figures, ...(run.stalledFigures ?? [])].map(({ name, qualifiers }) => {
+      const own = seriesSubject({ ...run, metric: name });
+      const thresholds = (gate?.thresholds ?? []).filter(({ metric }) => metric === name);
+      const subjects = [own, ...thresholds.map(({ text }) => `${runSubject(run)}: ${text}`)];
+      return { name: own, qualifiers, isLeading: subject !== undefined && subjects.includes(subject) };
+    }),
   );
-  const isDetail = !mayQualifyResult(suiteRun);
-  return [
+  const notes = outcome?.notes ?? [];
+  const leadingNotes = notes.filter((note) => note.subject === subject || note.asCaveat === "shared-node");
+  const change = hostNoiseText(suiteRun);
+  const leading = [
     ...(change === "" ? [] : [caveatOf("host-speed", `The host's speed changed: ${change}.`)]),
-    ...noteCaveats(outcome?.notes ?? []),
-    ...valueCaveats(values),
-  ].map((caveat) => ({ ...caveat, isDetail }));
+    ...noteCaveats(leadingNotes),
+    ...valueCaveats(values.filter(({ isLeading }) => isLeading)),
+  ];
+  const others = [
+    ...noteCaveats(notes.filter((note) => !leadingNotes.includes(note))),
+    ...valueCaveats(values.filter(({ isLeading }) => !isLeading)),
+  ];
+  return [
+    ...leading.map((caveat) => ({ ...caveat, isDetail: !isQualified })),
+    ...others.map((caveat) => ({ ...caveat, isDetail: true })),
+  ];
 }
 
 /**
@@ -24,5 +48,6 @@ export function suiteCaveats(suiteRun: SuiteRun): readonly Caveat[] {
  */
 function mayQualifyResult(suiteRun: SuiteRun): boolean {
   const kind = suiteRun.outcome?.reasons[0]?.kind;
-  return kind !== "violation" && kind !== "crash" && leadingRun(suiteRun)?.comparison === undefined;
+  const isCompared = leadingRun(suiteRun)?.comparison !== undefined || passAnswer(suiteRun) !== null;
+  return kind !== "violation" && kind !== "crash" && !isCompared;
 }

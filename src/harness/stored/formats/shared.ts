@@ -100,6 +100,7 @@ const evidence = z.object({
   fault: text.optional(),
   issues: texts.optional(),
   entry: z.object({ plan: text, target: text }).optional(),
+  suspected: z.array(z.object({ plan: text, target: text })).optional(),
   replacedTargets: texts.optional(),
   example: text.optional(),
   missing: z.literal("restore-program").optional(),

@@ -97,9 +97,14 @@ export function withSeriesFacts(evidence: Evidence, runs: readonly SuiteEntry[])
       (kind === "regression" && subject.endsWith(` of ${plan} on ${target}`)) ||
       (kind === "threshold" && subject.startsWith(`${plan} on ${target}: `)),
   );
+  const lines = subject === "unconfirmed values" ? [summary, ...(evidence.details ?? [])] : [];
+  const suspected = runs
+    .filter(({ plan, target }) => lines.some((line) => line.includes(` of ${plan} on ${target}: `)))
+    .map(({ plan, target }) => ({ plan, target }));
   const replaced = isRemark && / continues the series of (.+), which it replaced$/s.exec(summary)?.[1];
   return {
     ...(run && { entry: { plan: run.plan, target: run.target } }),
+    ...(suspected.length > 0 && { suspected }),
     ...(replaced && { replacedTargets: [replaced] }),
     ...evidence,
   };

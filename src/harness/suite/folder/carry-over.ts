@@ -6,9 +6,10 @@
 import { readdirSync } from "node:fs";
 import { join, relative } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
+import { pagesOf } from "../../report/dashboard/back-links.ts";
 import { findOtherRuns } from "../../report/dashboard/other-runs.ts";
 import { holdsFindings } from "../../reproduce/hunt/feedback/findings.ts";
-import { filesIn, findConfined } from "../../stored/confined-path.ts";
+import { findConfined } from "../../stored/confined-path.ts";
 import { HUNT_FILES } from "../../stored/hunt-files.ts";
 import { CARRY_OVER_FILE, DASHBOARD_FILE } from "../../stored/reports-folder.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
@@ -37,9 +38,7 @@ export function writeCarryOver(reportsDir: string): void {
 function pagesIn(reportsDir: string): readonly string[] {
   const suiteRuns = new Set(readSuiteHistory(reportsDir).suiteRuns.map(({ night }) => night));
   const ofSuites = [...suiteRuns]
-    .flatMap((name) => findConfined(reportsDir, name, "folder") ?? [])
-    .flatMap(filesIn)
-    .filter((file) => file.endsWith(".html"))
+    .flatMap((night) => pagesOf(reportsDir, { night }))
     .map((file) => relative(reportsDir, file));
   const { runs, hunts, pages } = findOtherRuns(reportsDir, suiteRuns);
   const ofHunts = hunts.flatMap((hunt) => Object.values(HUNT_FILES).map((file) => join(hunt, file)));

@@ -4,6 +4,7 @@ import { copyFileSync, mkdirSync, realpathSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { EXIT } from "../../model/exit.ts";
 import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
+import { pagesOf } from "../../report/dashboard/back-links.ts";
 import { writeDashboard } from "../../report/dashboard/write.ts";
 import { exitCodeOfError, RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
@@ -41,12 +42,16 @@ export function mergeFolders(folders: readonly string[], out: string, maxAgeMs: 
     const name = makeRunFolder(out, first.last.suite, new Date(first.last.startedAt));
     const copied = shards.map((shard, i) => {
       const { folder, suiteRun } = shard;
-      const copy = <Run extends HasReport>(run: Run): Run =>
-        withReport(run, folder, suiteRun, out, join(name, `machine-${i + 1}`));
+      const into = join(name, `machine-${i + 1}`);
+      const copy = <Run extends HasReport>(run: Run): Run => withReport(run, folder, suiteRun, out, into);
       const runs = suiteRun.runs.map((run) => ({
         ...copy(run),
         ...(run.superseded && { superseded: run.superseded.map(copy) }),
+        ...(run.previous && { previous: { ...run.previous, runs: run.previous.runs.map(copy) } }),
       }));
+      // The page of a hunt or a comparison links to those of runs beside its folder.
+      for (const page of pagesOf(folder, suiteRun))
+        copyInto(out, join(into, relative(join(folder, suiteRun.night), page)), page);
       return { ...shard, suiteRun: { ...suiteRun, runs } };
     });
     const merged = mergeShards(copied, { ...context, name });
@@ -86,6 +91,12 @@ function nameOf({ suite, faultlineVersion }: SuiteRun): string {
   return `a run of the suite ${suite} by faultline ${faultlineVersion}`;
 }
 
+function copyInto(out: string, inner: string, file: string): void {
+  const copy = requireConfined(out, inner);
+  mkdirSync(dirname(copy), { recursive: true });
+  copyFileSync(file, copy);
+}
+
 type HasReport = Pick<SuiteEntry, "report">;
 
 /** Copies a run's regular files from a shard into the merged folder, and returns the entry with the new path. */
@@ -100,10 +111,6 @@ function withReport<Run extends HasReport>(
   if (report === null || !report.startsWith(`${night}/`) || findConfined(from, report, "file") === null)
     return { ...run, report: null };
   const destinationOf = (file: string): string => join(into, relative(join(from, night), file));
-  for (const file of filesIn(requireConfined(from, dirname(report)))) {
-    const copy = requireConfined(out, destinationOf(file));
-    mkdirSync(dirname(copy), { recursive: true });
-    copyFileSync(file, copy);
-  }
+  for (const file of filesIn(requireConfined(from, dirname(report)))) copyInto(out, destinationOf(file), file);
   return { ...run, report: destinationOf(join(from, report)) };
 }

@@ -57,12 +57,15 @@ export async function compressData(folder: string): Promise<void> {
   }
 }
 
-/** Deletes what exceeds the suite's `keep` limits, and logs each deletion. Throws system errors. */
+/**
+ * Deletes what exceeds the suite's `keep` limits, and logs each deletion. Returns whether it deleted
+ * anything. Throws system errors.
+ */
 export function pruneSuiteRuns(
   reportsDir: string,
   { name, keep }: Pick<Suite, "name" | "keep">,
   log: (text: string) => void,
-): void {
+): boolean {
   const remove = ({ path, bytes, limit }: Deletion): void => {
     removeConfined(path);
     log(`deleted ${path} (${formatBytes(bytes)}) to stay within keep.${limit}`);
@@ -77,7 +80,9 @@ export function pruneSuiteRuns(
   for (const { folder } of expired)
     remove({ path: folder, bytes: allocatedBytes(filesIn(folder)), limit: "suiteRuns" });
   const kept = journals.filter((journal) => !expired.includes(journal));
-  for (const deletion of deletionsOf(kept.flatMap(runsIn), keep)) remove(deletion);
+  const deletions = deletionsOf(kept.flatMap(runsIn), keep);
+  for (const deletion of deletions) remove(deletion);
+  return expired.length + deletions.length > 0;
 }
 
 /** A suite shrinks only the runs inside a hunt's folder, so this plan is the result of the user's own search. */

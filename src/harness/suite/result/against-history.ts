@@ -19,6 +19,7 @@ import {
   type BaselineThreshold,
   baselineSubject,
   type HistoryGate,
+  runSubject,
   type SuiteEntry,
   type SuiteRun,
 } from "../../model/suite-run.ts";
@@ -37,6 +38,7 @@ import {
   planChangeText,
   regressionHeadline,
   regressionSize,
+  SUSPECTED_SUBJECT,
   UNCHECKED_SUBJECT,
 } from "../../report/text/regression.ts";
 import type { Attempt } from "../attempt.ts";
@@ -184,7 +186,9 @@ function suspicionWarning(tracked: readonly SeriesStanding[]): readonly Evidence
   // Say how to accept a step change, because it may never be confirmed, and would then warn forever.
   const acceptance = largest.kind === "step" ? [acceptanceText(largest.series, largest.first.suiteRun)] : [];
   const details = [...acceptance, ...others.map(describe)];
-  return [{ subject: "unconfirmed values", kind: "warning", summary, ...(details.length > 0 && { details }) }];
+  const entries = new Map([largest, ...others].map(({ series }) => [runSubject(series), series]));
+  const suspected = [...entries.values()].map(({ plan, target }) => ({ plan, target }));
+  return [{ subject: SUSPECTED_SUBJECT, kind: "warning", summary, suspected, ...(details.length > 0 && { details }) }];
 }
 
 /**

@@ -9,7 +9,7 @@ import { type Evidence, withSuffix } from "../../model/outcome.ts";
 import type { HistoryGate, SuiteRun } from "../../model/suite-run.ts";
 import { waive } from "../../policy/waivers.ts";
 import { repeatingCase } from "../../report/text/cost-changes.ts";
-import { openLimitSubject, openLimitText } from "../../report/text/open-limit.ts";
+import { LEFT_OUT_SUBJECT, openLimitSubject, openLimitText } from "../../report/text/open-limit.ts";
 import { firstCosts } from "../kinds/cost-attempt.ts";
 
 const OTHERS_MAX = 20;
@@ -21,7 +21,7 @@ const OTHERS_MAX = 20;
 export function leftOutLimitWarning(current: SeriesRun, history: readonly SuiteRun[]): readonly Evidence[] {
   const [first, ...others] = leftOutLimitsOf(current, history);
   if (first === undefined) return [];
-  const warning = { subject: "not compared", kind: "warning", summary: openLimitText(first) } as const;
+  const warning = { subject: LEFT_OUT_SUBJECT, kind: "warning", summary: openLimitText(first) } as const;
   if (others.length === 0) return [warning];
   const details = others.slice(0, OTHERS_MAX).map(openLimitText);
   return [{ ...withSuffix(warning, ` (and ${plural(others.length, "other limit")})`), details }];

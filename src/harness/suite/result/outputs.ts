@@ -35,6 +35,7 @@ import { alsoWorseText } from "../../report/text/paired-headline.ts";
 import { regressionAdvice } from "../../report/text/regression.ts";
 import { type SuiteAnswer, suiteAnswer } from "../../report/text/suite-answer.ts";
 import { suiteCaveats } from "../../report/text/suite-caveats.ts";
+import { passAnswer } from "../../report/text/suite-pass.ts";
 import { targetsOfSuiteRun } from "../../report/text/target-names.ts";
 import { uploadedPack, uploadedPacksIn } from "../../run/pack/file.ts";
 import { DASHBOARD_FILE } from "../../stored/reports-folder.ts";
@@ -70,12 +71,14 @@ export function suiteRunResult(
     answer?.change.status === "INCONCLUSIVE"
       ? alsoWorseText(answer.change, answer.run.comparison?.changes ?? [])
       : null;
-  const headline = answer?.headline ?? suiteRun.headline;
+  const passed = passAnswer(suiteRun)?.headline;
+  const headline = answer?.headline ?? (passed === undefined ? suiteRun.headline : `${passed}; ${suiteRun.headline}`);
   return {
     name: suite,
     outcome,
     headline,
     caveats: suiteCaveats(suiteRun),
+    choosesCaveats: true,
     // A comparison's headline replaces the one that has the counts.
     countsKnown: answer === null,
     explainsDoubts: leadingRun(suiteRun) !== undefined,

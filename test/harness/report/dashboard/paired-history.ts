@@ -2,6 +2,7 @@
 import { Prng } from "../../../../src/base/prng.ts";
 import { conclude } from "../../../../src/harness/bench/compare/conclude.ts";
 import { evidenceOf, isNotable } from "../../../../src/harness/model/outcome.ts";
+import type { ValueQualifier } from "../../../../src/harness/model/qualifiers.ts";
 import { comparisonRecord } from "../../../../src/harness/suite/kinds/comparison-record.ts";
 import type { DecidedSuiteRun } from "../../../../src/harness/suite/result/outcome.ts";
 import { CAPACITY, CPU, findingsOf, normal, pairOf } from "../../bench/compare/simulated.ts";
@@ -18,6 +19,7 @@ export interface Night {
   /** Further lines of the suite file. An entry under `plans` measures `p99Ms`. */
   readonly more?: string;
   readonly p99Ms?: number;
+  readonly qualifiers?: readonly ValueQualifier[];
 }
 
 export function times(count: number, night: Night): Night[] {
@@ -36,6 +38,7 @@ export async function runPaired(fake: FakeSuiteRunner, nights: readonly Night[])
     limits = [],
     more = "",
     p99Ms = 5,
+    qualifiers = [],
   } of nights) {
     const number = fake.ran.length + 1;
     const prng = new Prng(number);
@@ -57,7 +60,7 @@ ${more}`);
     last = await fake.run(suite, (run) =>
       run.startsWith("paired")
         ? { build, exitCode, headline, evidence, comparison: comparisonRecord({ a, judged }) }
-        : { build, figures: [{ name: "put.steady.p99", value: p99Ms * 1e6, unit: "ns", better: "lower" }] },
+        : { build, figures: [{ name: "put.steady.p99", value: p99Ms * 1e6, unit: "ns", better: "lower", qualifiers }] },
     );
   }
   return last as DecidedSuiteRun;

@@ -48,8 +48,8 @@ nightlyTest("a year of 30 runs per day with 30 metrics each is shown in full, in
   assert.equal(page.split("<td class=f>").length - 1, failedRuns(year).length);
   assert.equal(
     page.split('<path class="curve" ').length - 1,
-    (3 + 30) * 3,
-    "3 charts in the head and 30 below, of 3 targets",
+    32 * 3,
+    "30 charts and those that only the head has, of 3 targets",
   );
   onlyOwnScripts(page);
 });
@@ -80,7 +80,7 @@ test("the header shows the latest failures, since when they fail, and the known 
   const head = MONTH_PAGE.split("<main>")[0] as string;
   assert.match(
     textOf(head),
-    /FAIL.*writes on ts: 2 acknowledged writes were lost.*Failed in 3 suite runs, since Wed 16 Dec; last passed Tue 15 Dec.*\d+ unresolved regressions.*Next:.*faultline run writes --target ts/s,
+    /FAIL.*2 acknowledged writes were lost.*In\s+writes on ts.*Failed in 3 suite runs, since Wed 16 Dec; last passed Tue 15 Dec.*\d+ unresolved regressions.*Next:.*faultline run writes --target ts/s,
   );
   assert.equal(head.includes("<h2>writes on ts"), false, "the failure is shown once");
   assert.match(
@@ -100,7 +100,7 @@ test("the header names the previous build, and the page tells it from the baseli
 
 test("the grid and its legend say that their numbers are days", () => {
   assert.match(MONTH_PAGE, /<tr><th scope="col">day<\/th><th scope="col"[^>]*>\d+</);
-  assert.match(MONTH_PAGE, /<b class="off">7<\/b>a day with/);
+  assert.match(MONTH_PAGE, /<b class="off">7<\/b>a suite run with/);
 });
 
 /** Daily runs of one plan on three targets, in which the p50 of `ts` has these values in milliseconds. */
@@ -123,7 +123,7 @@ test("the dashboard leads with a regression, and with its chart, until it is fix
   const page = indexOf(historyOf(regressed));
   assert.match(
     page,
-    /<h1>The suite passed, but steady on ts has regressed: median put latency in steady rose from 2\.00 ms to 6\.00 ms.*id="lead-chart-1"/s,
+    /<h1>The suite passed, but has a regression: median put latency in steady rose from 2\.00 ms to 6\.00 ms.*id="chart-1".*<main>/s,
   );
   assert.match(page, /<h2>1 unresolved regression<.*Since Wed 16 Dec, on the same build.*href="#chart-1".*<main>/s);
   assert.match(page, /id="chart-1".*class="labels of-alerts"><i[^>]*><\/i><span[^>]*>3\.00 times ts</s);
@@ -141,7 +141,7 @@ test("the dashboard leads with a regression, and with its chart, until it is fix
 test("a chart has a red line only for an unresolved regression, and says what became of the others", () => {
   const marksOf = (history: readonly SuiteRun[]): readonly string[] => {
     const page = indexOf(history);
-    const charts = page.slice(page.indexOf('id="metrics"'), page.indexOf('id="changes"'));
+    const charts = page.slice(0, page.indexOf('id="changes"'));
     const groups = [...charts.matchAll(/class="labels of-(alert|note)s">(.*?)<\/div>/gs)];
     // Rows of labels fill from the bottom.
     const marks = groups
@@ -149,7 +149,8 @@ test("a chart has a red line only for an unresolved regression, and says what be
       .flatMap(([, kind, labels = ""]) =>
         [...labels.matchAll(/<span[^>]*>([^<]*)/g)].map(([, label]) => `${kind}: ${label}`),
       );
-    assert.equal(page.includes("No unresolved regression"), !marks.some((mark) => mark.startsWith("alert")));
+    assert.equal(page.includes("1 unresolved regression"), marks.some((mark) => mark.startsWith("alert")));
+    assert.equal(page.includes("No unresolved regression"), !/<h1>[^<]*egression/.test(page));
     return marks;
   };
   const early = [2, 2, 2, 2, 3.2, 3.2, 3.2, 3.2, 3.2];
@@ -174,14 +175,14 @@ test("the head, the grid, the charts and the list show labels, and the grid ends
     ...one,
     label: `rc${i}`,
   }));
-  const [head = "", grid = "", charts = "", , list = ""] = indexOf(history).split(/<h2 id=/);
+  const [head = "", grid = "", , list = ""] = indexOf(history).split(/<h2 id=/);
   assert.match(head, /UTC · rc13<.*\[rc9\] and .*\[rc10\].*faultline bisect/s);
   assert.deepEqual(
     grid.match(/(?<=<span>)rc\d+/g),
     history.map(({ label }) => label),
   );
   assert.match(grid, /steady on ts<\/th>(<td class=p>✓){13}<td class=s>/);
-  assert.match(charts, /Latest: ts 6\.00 ms \[rc12\], etcd\S+ \S+ ms \[rc13\].* ts \[rc10\]/s);
+  assert.match(head, /Latest: ts 6\.00 ms \[rc12\], etcd\S+ \S+ ms \[rc13\].* ts \[rc10\]/s);
   assert.match(list, /rc13.*rc0/s);
 });
 
@@ -193,13 +194,13 @@ test("the head follows a stored outcome, and blames no build for a regression th
     return /<h1>(.*?)</.exec(indexOf([...earlier, decideSuiteRun(latest, [], evidence)]))?.[1] ?? "";
   };
   const values = [...new Array(10).fill(2), 6, 6, 6];
-  assert.match(headingOf(historyOf(values)), /^steady on ts has regressed/);
-  assert.match(headingOf(MONTH), /^\S+ on \S+: 2 acknowledged writes were lost/);
+  assert.match(headingOf(historyOf(values)), /^Regression: median put latency/);
+  assert.match(headingOf(MONTH), /^2 acknowledged writes were lost/);
   const onSlowHost = historyOf(values).map((one, i) => {
     const probes = [{ name: "cpu", beforeNs: values[i], afterNs: values[i], ratio: values[i] / 2 }];
     return { ...one, machine: { ...one.machine, probes } };
   });
-  assert.match(headingOf(onSlowHost), /^steady on ts may have regressed/);
+  assert.match(headingOf(onSlowHost), /^Possible regression: /);
   assert.equal(headingOf(onSlowHost, false), "The suite nightly passed");
 });
 
@@ -301,7 +302,7 @@ test("a first suite run says that its failure is new, and is marked if the host 
   const first = MONTH.at(-1) as SuiteRun;
   const probes = [{ name: "cpu", beforeNs: 10, afterNs: 15, ratio: null }];
   const page = indexOf([{ ...first, machine: { ...first.machine, probes } }]);
-  assert.match(page, /<h1>writes on ts: .*New failure; it has never passed/s);
+  assert.match(page, /<h1>2 acknowledged .*writes on ts.*New failure; it has never passed/s);
   assert.match(page, /class="off" title="host speed changed: cpu 50 % slower/);
   const [plot] = plotsOf(page);
   assert.deepEqual(plot?.kind === "lines" && [plot.dots, plot.halos?.points.length], [true, 3]);

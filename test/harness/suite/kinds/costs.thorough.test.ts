@@ -137,7 +137,7 @@ test("only what moved is listed and charted, and the advice runs only the failed
   assert.match(text, /cost.put.wal-bytes 1.6x/);
   assert.doesNotMatch(text, /last good build is the previous build/);
   const page = dashboard();
-  for (const output of [text, page.split('id="paired"')[1]])
+  for (const output of [text, page.match(/<figcaption>.*?<\/h3>/g).join()])
     assert.deepEqual([...new Set(output.match(COST_TITLES))], ["WAL bytes of a put", "CPU of a keepalive"]);
   assert.match(page, /<h1>A put writes 1.3 times as many bytes to the WAL/);
 });

@@ -10,6 +10,7 @@ import type { Pair } from "../../../../src/harness/bench/compare/comparison.ts";
 import { comparisonDocument } from "../../../../src/harness/bench/compare/document.ts";
 import { readLimits } from "../../../../src/harness/bench/compare/limits.ts";
 import { fullBudgetMs, plannedLooks } from "../../../../src/harness/bench/compare/schedule.ts";
+import { capitalize } from "../../../../src/harness/model/format.ts";
 import { evidenceOf, isNotable } from "../../../../src/harness/model/outcome.ts";
 import { writeDashboard } from "../../../../src/harness/report/dashboard/write.ts";
 import { html } from "../../../../src/harness/report/document/html.ts";
@@ -54,6 +55,11 @@ function scripted(comparison: ReturnType<typeof comparisonOf>) {
   };
 }
 
+/** The dashboard's headline has words in place of the targets' spellings. */
+function onDashboard(headline: string): string {
+  return capitalize(headline.replace("ts=<old>", "the previous build").replace(/\bts\b(?!=)/, "this build"));
+}
+
 /** Checks that all outputs agree, and returns what they say. */
 async function sharedAnswer(t: TestContext, pairs: readonly Pair[], limits: readonly string[] = []) {
   const command = "faultline compare A B --budget 10m --seed 1";
@@ -70,8 +76,9 @@ async function sharedAnswer(t: TestContext, pairs: readonly Pair[], limits: read
   assert.deepEqual([ofSuite.headline, ofSuite.json.headline, document.json.headline], Array(3).fill(headline));
   assert.deepEqual(ofSuite.next[0], step);
   const pages = [await resultPage(document), readFileSync(writeDashboard(fake.reports), "utf8")];
-  for (const page of pages)
-    for (const { markup } of [html`<h1>${headline}</h1>`, stepHtml(step, 0)]) assert.ok(page.includes(markup), markup);
+  for (const [i, sentence] of [headline, onDashboard(headline)].entries())
+    for (const { markup } of [html`<h1>${sentence}</h1>`, stepHtml(step, 0)])
+      assert.ok(pages[i].includes(markup), markup);
   const [, listOfSuiteRuns] = pages[1].split('id="suite-runs"');
   if (suiteRun.exitCode !== 0) assert.ok(listOfSuiteRuns.includes(html`${headline}`.markup));
   return {
@@ -185,7 +192,7 @@ for (const regressions of ["fail", "warn"])
       const { headline, next } = suiteRunResult(await run(nights[1]), fake.reports);
       assert.match(headline, /has not shown that a regression is fixed/);
       const page = readFileSync(writeDashboard(fake.reports), "utf8");
-      for (const { markup } of [html`<h1>${headline}</h1>`, stepHtml(next[0], 0)])
+      for (const { markup } of [html`<h1>${onDashboard(headline)}</h1>`, stepHtml(next[0], 0)])
         assert.ok(page.includes(markup), markup);
     });
 

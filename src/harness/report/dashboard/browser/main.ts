@@ -1,6 +1,7 @@
 /**
  * The dashboard's script. It lets the user select one run in the grid to see its details, and a second one to compare
- * them. Arrow keys move, Enter selects, Escape clears. The rest of the dashboard works without scripts.
+ * them. Arrow keys move, Enter selects, Escape clears. The browser's Back restores the selection and the open folds.
+ * The rest of the dashboard works without scripts.
  */
 import { shellWord } from "../../../../base/shell-word.ts";
 import { changeKind, formatChange, formatMetric, NO_VALUE } from "../../../model/format.ts";
@@ -15,11 +16,20 @@ interface ChosenRun {
   readonly row: RowData;
   readonly at: number;
   readonly suiteRun: string;
+  readonly startedAt: string;
   readonly outcome: string;
+}
+
+/** What the page keeps in its entry of the browser's history. */
+interface Kept {
+  /** The runs are named, because a later suite run shifts their cells. */
+  readonly chosen: readonly (readonly [label: string, startedAt: string])[];
+  readonly folds: readonly number[];
 }
 
 const OUTCOMES: Readonly<Record<string, string>> = {
   "✓": "passed",
+  "!": "passed with a warning",
   "✗": "failed",
   k: "known failure",
   "?": "inconclusive",
@@ -35,6 +45,8 @@ const MOVES: Readonly<Record<string, readonly [down: number, right: number]>> = 
 const panel = document.getElementById("chosen") as HTMLElement;
 let unpacked: Promise<DashboardData> | null = null;
 let chosen: readonly Cell[] = [];
+let kept: Kept = history.state ?? { chosen: [], folds: [] };
+const folds = [...document.querySelectorAll("details")];
 
 function rowIndexOf(cell: Cell): number {
   return (cell.parentElement as HTMLTableRowElement).sectionRowIndex;
@@ -45,7 +57,8 @@ function runOf({ suites }: DashboardData, cell: Cell): ChosenRun {
   // The data has the newest suite run first, and the grid has it last.
   const at = (suite?.suiteRuns.length ?? 0) - cell.cellIndex;
   const outcome = OUTCOMES[cell.textContent ?? ""] ?? "";
-  return { row: suite?.rows[rowIndexOf(cell)] as RowData, at, suiteRun: suite?.suiteRuns[at] ?? "", outcome };
+  const row = suite?.rows[rowIndexOf(cell)] as RowData;
+  return { row, at, suiteRun: suite?.suiteRuns[at] ?? "", startedAt: suite?.starts[at] ?? "", outcome };
 }
 
 function metricsOf({ row, at }: ChosenRun): readonly (MetricData & { readonly value: number })[] {
@@ -59,14 +72,21 @@ function metricsOf({ row, at }: ChosenRun): readonly (MetricData & { readonly va
 function metricRow(name: string, runs: readonly ChosenRun[], isComparable: boolean): Html {
   const values = runs.map((run) => metricsOf(run).find((metric) => metric.name === name));
   const [a, b] = values;
+  const isStalled = runs.map(({ at }, i) => values[i]?.stalled?.includes(at) === true);
   let change = runs.length > 1 ? html`<td></td>` : null;
   if (a !== undefined && b !== undefined) {
     const ratio = b.value / a.value;
     const isNoise = a.noise === null || b.noise === null || Math.abs(Math.log(ratio)) <= Math.max(a.noise, b.noise);
-    change = html`<td class="${isComparable && !isNoise ? changeKind(ratio, a.better) : ""}">${formatChange(ratio)}</td>`;
+    change = html`<td class="${isComparable && !isNoise && !isStalled.includes(true) ? changeKind(ratio, a.better) : ""}">${formatChange(ratio)}</td>`;
   }
   const breakable = name.split(/(?<=\.)/).map((part) => html`${part}<wbr>`);
-  return html`<tr><th scope="row">${breakable}</th>${values.map((one) => html`<td>${one === undefined ? NO_VALUE : formatMetric(one)}</td>`)}${change}</tr>`;
+  const cells = values.map((one, i) => {
+    if (one === undefined) return html`<td>${NO_VALUE}</td>`;
+    return isStalled[i]
+      ? html`<td class="doubtful">~${formatMetric(one)} (host stalled)</td>`
+      : html`<td>${formatMetric(one)}</td>`;
+  });
+  return html`<tr><th scope="row">${breakable}</th>${cells}${change}</tr>`;
 }
 
 /** Whether both runs have the metric, and measured it differently. */
@@ -109,31 +129,60 @@ function details(folder: string, runs: readonly ChosenRun[]): Html {
     unlike.length === 0
       ? null
       : html`<p class="warning">The method of measurement differs between these runs, so these metrics are not comparable: ${unlike.join(", ")}.</p>`;
-  return html`<p class="soft">${advice(folder, runs)}</p>${isEdited ? warning : ofMethod}<div class="scroll"><table><tbody>${rows}</tbody></table></div>`;
+  const [older, newer] = a.startedAt === b?.startedAt ? ["first", "second"] : ["older", "newer"];
+  const head = html`<thead><tr><td></td><th class="text">${older}</th><th class="text">${newer}</th><th>change</th></tr></thead>`;
+  return html`<p class="soft">${advice(folder, runs)}</p>${isEdited ? warning : ofMethod}<div class="scroll"><table>${b === undefined ? null : head}<tbody>${rows}</tbody></table></div>`;
 }
 
-function select(cells: readonly Cell[]): void {
+function keep(changed: Partial<Kept> = {}): void {
+  kept = { ...kept, ...changed };
+  history.replaceState(kept, "");
+}
+
+function loadData(): Promise<DashboardData> {
+  unpacked ??= unpack<DashboardData>(panel.dataset["runs"] ?? "");
+  return unpacked;
+}
+
+/** Shows the older run first, whichever was selected first, so that a slowdown reads as an increase. */
+function select(data: DashboardData, cells: readonly Cell[]): void {
   for (const cell of chosen) cell.classList.remove("chosen");
   chosen = cells;
   for (const cell of chosen) cell.classList.add("chosen");
   panel.hidden = chosen.length === 0;
-}
-
-async function choose(cell: Cell): Promise<void> {
-  if (cell.textContent === "") return;
-  unpacked ??= unpack<DashboardData>(panel.dataset["runs"] ?? "");
-  const data = await unpacked;
-  select(chosen.includes(cell) ? chosen.filter((one) => one !== cell) : [...chosen.slice(-1), cell]);
-  const runs = chosen.map((one) => runOf(data, one));
+  const clicked = chosen.map((cell) => runOf(data, cell));
+  keep({ chosen: clicked.map(({ row, startedAt }) => [row.label, startedAt]) });
+  const runs = clicked.toSorted((a, b) => Date.parse(a.startedAt) - Date.parse(b.startedAt));
   if (runs[0] === undefined) return;
   (panel.querySelector("h2") as HTMLElement).textContent =
     runs.length > 1 ? "Two runs side by side" : runs[0].row.label;
   (panel.querySelector("div") as HTMLElement).innerHTML = details(data.folder, runs).markup;
 }
 
-function clear(): void {
+async function choose(cell: Cell): Promise<void> {
+  if (cell.textContent === "") return;
+  const data = await loadData();
+  select(data, chosen.includes(cell) ? chosen.filter((one) => one !== cell) : [...chosen.slice(-1), cell]);
+}
+
+async function clear(): Promise<void> {
   chosen.at(-1)?.focus();
-  select([]);
+  if (chosen.length > 0) select(await loadData(), []);
+}
+
+async function restore({ chosen: named, folds: open }: Kept): Promise<void> {
+  for (const index of open) folds[index]?.setAttribute("open", "");
+  if (named.length === 0) return;
+  const data = await loadData();
+  const cells = [...document.querySelectorAll<Cell>(".grid tbody td:not(:empty)")];
+  const isNamed = (cell: Cell, [label, start]: Kept["chosen"][number]): boolean => {
+    const { row, startedAt } = runOf(data, cell);
+    return row.label === label && startedAt === start;
+  };
+  select(
+    data,
+    named.flatMap((name) => cells.find((cell) => isNamed(cell, name)) ?? []),
+  );
 }
 
 function connect(table: HTMLTableElement): void {
@@ -166,5 +215,9 @@ function connect(table: HTMLTableElement): void {
 }
 
 for (const table of document.querySelectorAll<HTMLTableElement>(".grid")) connect(table);
-panel.querySelector("button")?.addEventListener("click", clear);
-document.addEventListener("keydown", ({ key }) => key === "Escape" && clear());
+panel.querySelector("button")?.addEventListener("click", () => clear().catch(console.error));
+document.addEventListener("keydown", ({ key }) => key === "Escape" && clear().catch(console.error));
+document.addEventListener("toggle", () => keep({ folds: folds.flatMap(({ open }, i) => (open ? [i] : [])) }), true);
+// A link within the page adds an entry to the history.
+addEventListener("hashchange", () => keep());
+restore(kept).catch(console.error);

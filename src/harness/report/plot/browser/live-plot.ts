@@ -170,6 +170,7 @@ export class LivePlot {
     const action = ZOOM_KEYS[event.key];
     const step = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
     const current = this.#current;
+    if (event.key === "Enter" && current?.href !== undefined) location.assign(current.href);
     if (action !== undefined) this.#zoom.apply(action, current === null ? 0.5 : this.#middleOf(current));
     else if (step !== undefined && event.shiftKey) this.#zoom.apply(step < 0 ? "left" : "right");
     else if (step === undefined && event.key !== "Escape") return;

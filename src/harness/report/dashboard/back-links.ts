@@ -1,0 +1,76 @@
+/**
+ * Puts a line at the top of each page of a suite run, which names the suite run and links to it on the dashboard. The
+ * commands that write those pages do not know the suite, and `merge` moves them, so the line is added afterwards.
+ */
+
+import { closeSync, openSync, readFileSync, readSync } from "node:fs";
+import { dirname, relative, resolve, sep } from "node:path";
+import { replaceFile } from "../../../env/node/replace-file.ts";
+import { isSystemError } from "../../model/exit.ts";
+import type { SuiteRun } from "../../model/suite-run.ts";
+import { redact } from "../../secrets/known.ts";
+import { type ConfinedPath, filesIn, findConfined } from "../../stored/confined-path.ts";
+import { DASHBOARD_FILE } from "../../stored/reports-folder.ts";
+import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../stored/suite-history.ts";
+import { html } from "../document/html.ts";
+import { suiteRunId } from "./links.ts";
+import { labelledTimeOf } from "./text.ts";
+
+/** The start of a page of any release, up to where the line belongs, and then the line if the page has one. */
+const PAGE_START =
+  /^(<!doctype html>.*?content="default-src 'none'.*?<\/head>\s*<body>)(<nav id="suite-run".*?<\/nav>)?/s;
+/** Covers the style sheet and the line, so that the pages that are up to date need not be read whole every night. */
+const START_BYTES = 64 * 1024;
+/** The deepest page is that of a hunt's run after a merge: SUITE-RUN/MACHINE/HUNT/RUN/report.html. */
+const DEPTH_MAX = 5;
+
+/** The pages in a suite run's folder. Throws system errors. */
+export function pagesOf(reportsDir: string, { night }: Pick<SuiteRun, "night">): readonly ConfinedPath[] {
+  const folder = findConfined(reportsDir, night, "folder");
+  return folder === null ? [] : filesIn(folder).filter((file) => file.endsWith(".html"));
+}
+
+/** Adds or corrects the line in every page of the suite run. Throws system errors, except for a lack of permission. */
+export function linkPages(reportsDir: string, suiteRun: SuiteRun): void {
+  try {
+    for (const page of pagesOf(reportsDir, suiteRun)) linkPage(reportsDir, suiteRun, page);
+  } catch (error) {
+    // The runs of another user must not cost this one the dashboard.
+    if (!isSystemError(error) || !["EACCES", "EPERM"].includes((error as NodeJS.ErrnoException).code ?? ""))
+      throw error;
+  }
+}
+
+/** Restores the line in a page that was written again, if that belongs to a suite run. Throws system errors. */
+export function relinkPage(path: string): void {
+  const page = resolve(path);
+  for (let depth = 1, folder = dirname(page); depth <= DEPTH_MAX; depth++, folder = dirname(folder)) {
+    if ([DASHBOARD_FILE, SUITE_HISTORY_FILE].some((name) => findConfined(folder, name, "file") === null)) continue;
+    const [night] = relative(folder, page).split(sep);
+    const suiteRun = readSuiteHistory(folder).suiteRuns.findLast((one) => one.night === night);
+    if (suiteRun !== undefined) linkPage(folder, redact(suiteRun), page);
+  }
+}
+
+function linkPage(reportsDir: string, suiteRun: SuiteRun, page: string): void {
+  const dashboard = `${relative(dirname(page), reportsDir)}/${DASHBOARD_FILE}`;
+  // The style is inline, because the page may be that of an earlier release.
+  const { markup } =
+    html`<nav id="suite-run" aria-label="Suite run" style="margin:-10px 0 8px;font-size:13px;overflow-wrap:anywhere"><a href="${dashboard}">Trend dashboard</a> › <a href="${dashboard}#${suiteRunId(suiteRun)}">Suite ${suiteRun.suite}, ${labelledTimeOf(suiteRun)}</a></nav>`;
+  const found = PAGE_START.exec(startOf(page));
+  if (found === null || found[2] === markup) return;
+  replaceFile(
+    page,
+    readFileSync(page, "utf8").replace(PAGE_START, (_, start: string) => start + markup),
+  );
+}
+
+function startOf(path: string): string {
+  const file = openSync(path, "r");
+  try {
+    const buffer = Buffer.allocUnsafe(START_BYTES);
+    return buffer.toString("utf8", 0, readSync(file, buffer));
+  } finally {
+    closeSync(file);
+  }
+}
