@@ -278,7 +278,7 @@ test("a probable step warns, and stays out of the baseline, until it is accepted
   const page = readFileSync(join(fake.reports, "index.html"), "utf8");
   assert.match(
     page,
-    /No unresolved regression, but .*cannot detect a change of 20 %.*name the previous build with --against/,
+    /<h1>Suspected regression: .*since: 2026-01-06T.*cannot detect a change of 20 %.*name the previous build with --against/s,
   );
   const entry = /\{.*\}/.exec(warningOf(last)?.details?.[0] ?? "")?.[0];
   assert.deepEqual((await runEach(fake, `${FAILING}accepted: [${entry}]\n`, [6.9])).map(warningOf), [undefined]);
@@ -500,10 +500,15 @@ test("a regression in rotating folders outlasts a missing build and a repeat of 
   const night = async (build: number, ms: number) => (await runEach(fake, suiteAt(build), [ms]))[0] as DecidedSuiteRun;
   const dashboard = (): string => readFileSync(join(fake.reports, "index.html"), "utf8");
   await night(0, 5);
-  assert.equal(dashboard().match(/checked for regressions/g)?.length, 1);
+  assert.equal(
+    dashboard()
+      .split('id="suite-runs"')[0]
+      .match(/checked for regressions/g)?.length,
+    1,
+  );
   for (const [index, ms] of [...GOOD, 25, 25].entries()) await night(index % 3, ms);
   assert.equal((await night(2, 25)).exitCode, 1);
-  assert.match(dashboard(), /(<td class=p>✓){9}<td class=f>✗<\/tr>/);
+  assert.match(dashboard(), /(<td class=p>✓){7}(<td class=w>!){2}<td class=f>✗<\/tr>/);
 
   const missing = await fake.run(await suiteOf(suiteAt("missing")), () => ({
     exitCode: 69,
