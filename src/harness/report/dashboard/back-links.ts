@@ -3,7 +3,7 @@
  * commands that write those pages do not know the suite, and `merge` moves them, so the line is added afterwards.
  */
 
-import { closeSync, openSync, readFileSync, readSync } from "node:fs";
+import { closeSync, constants, openSync, readFileSync, readSync, statSync } from "node:fs";
 import { dirname, relative, resolve, sep } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
 import { isSystemError } from "../../model/exit.ts";
@@ -16,9 +16,14 @@ import { html } from "../document/html.ts";
 import { suiteRunId } from "./links.ts";
 import { labelledTimeOf } from "./text.ts";
 
-/** The start of a page of any release, up to where the line belongs, and then the line if the page has one. */
-const PAGE_START =
-  /^(<!doctype html>.*?content="default-src 'none'.*?<\/head>\s*<body>)(<nav id="suite-run".*?<\/nav>)?/s;
+/** How every release has begun its pages. A page of another program in a suite run's folder is left alone. */
+const OWN_HEAD = `<!doctype html>
+<html lang="en">
+<head>
+<meta charset="utf-8">
+<meta http-equiv="Content-Security-Policy" content="default-src 'none';`;
+/** The start of a page, up to where the line belongs, and then the line if the page has one. */
+const PAGE_START = new RegExp(`^(${RegExp.escape(OWN_HEAD)}.*?</head>\\s*<body>)(<nav id="suite-run".*?</nav>)?`, "s");
 /** Covers the style sheet and the line, so that the pages that are up to date need not be read whole every night. */
 const START_BYTES = 64 * 1024;
 /** The deepest page is that of a hunt's run after a merge: SUITE-RUN/MACHINE/HUNT/RUN/report.html. */
@@ -30,14 +35,22 @@ export function pagesOf(reportsDir: string, { night }: Pick<SuiteRun, "night">):
   return folder === null ? [] : filesIn(folder).filter((file) => file.endsWith(".html"));
 }
 
-/** Adds or corrects the line in every page of the suite run. Throws system errors, except for a lack of permission. */
+/** Adds or corrects the line in every page of the suite run that can be written. */
 export function linkPages(reportsDir: string, suiteRun: SuiteRun): void {
+  ifPossible(() => {
+    for (const page of pagesOf(reportsDir, suiteRun)) ifPossible(() => linkPage(reportsDir, suiteRun, page));
+  });
+}
+
+/**
+ * A full disk, a read-only folder or the runs of another user must not cost a suite its verdict for the sake of a link.
+ * The page stays as it was, and the next dashboard tries again.
+ */
+function ifPossible(link: () => void): void {
   try {
-    for (const page of pagesOf(reportsDir, suiteRun)) linkPage(reportsDir, suiteRun, page);
+    link();
   } catch (error) {
-    // The runs of another user must not cost this one the dashboard.
-    if (!isSystemError(error) || !["EACCES", "EPERM"].includes((error as NodeJS.ErrnoException).code ?? ""))
-      throw error;
+    if (!isSystemError(error)) throw error;
   }
 }
 
@@ -57,19 +70,21 @@ function linkPage(reportsDir: string, suiteRun: SuiteRun, page: string): void {
   // The style is inline, because the page may be that of an earlier release.
   const { markup } =
     html`<nav id="suite-run" aria-label="Suite run" style="margin:-10px 0 8px;font-size:13px;overflow-wrap:anywhere"><a href="${dashboard}">Trend dashboard</a> › <a href="${dashboard}#${suiteRunId(suiteRun)}">Suite ${suiteRun.suite}, ${labelledTimeOf(suiteRun)}</a></nav>`;
+  // Latin-1 maps each byte to one character, so the rest of the page stays the same whatever has edited it.
+  const line = Buffer.from(markup).toString("latin1");
   const found = PAGE_START.exec(startOf(page));
-  if (found === null || found[2] === markup) return;
-  replaceFile(
-    page,
-    readFileSync(page, "utf8").replace(PAGE_START, (_, start: string) => start + markup),
-  );
+  if (found === null || found[2] === line) return;
+  const { mode } = statSync(page);
+  if ((mode & constants.S_IWUSR) === 0) return;
+  const linked = readFileSync(page, "latin1").replace(PAGE_START, (_, start: string) => start + line);
+  replaceFile(page, Buffer.from(linked, "latin1"), mode & 0o777);
 }
 
 function startOf(path: string): string {
   const file = openSync(path, "r");
   try {
     const buffer = Buffer.allocUnsafe(START_BYTES);
-    return buffer.toString("utf8", 0, readSync(file, buffer));
+    return buffer.toString("latin1", 0, readSync(file, buffer));
   } finally {
     closeSync(file);
   }

@@ -1,10 +1,13 @@
 /** What the dashboard says of each night, and that its links and those of the nights' pages lead somewhere. */
 import assert from "node:assert/strict";
-import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import fs, { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { relinkPage } from "../../../../src/harness/report/dashboard/back-links.ts";
 import { writeDashboard } from "../../../../src/harness/report/dashboard/write.ts";
+import { htmlDocument } from "../../../../src/harness/report/document/document.ts";
+import { html } from "../../../../src/harness/report/document/html.ts";
 import { drawPlot } from "../../../../src/harness/report/plot/draw.ts";
 import { writeRunReport } from "../../../../src/harness/run/report.ts";
 import { SUITE_HISTORY_FILE } from "../../../../src/harness/stored/suite-history.ts";
@@ -130,6 +133,54 @@ test("a page links to its own night: once, after it is written again, and after 
   assertLinked(merged, result);
   const copy = join(merged.reports, result.night, "machine-1/beside.html");
   assert.equal(readFileSync(copy, "utf8"), "a page of the user's");
+});
+
+const PAGE = htmlDocument({ title: "A run", style: "", body: html`<p>µs</p>`, script: null });
+const LINK = /<nav id="suite-run".*?<\/nav>/;
+
+test("the link changes nothing else in a page, and nothing in a foreign or read-only one", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  const [{ night }] = await runNights(fake, [2]);
+  const pathOf = (name: string): string => join(fake.reports, night, `${name}.html`);
+  const edited = Buffer.concat([Buffer.from(PAGE), Buffer.from("café", "latin1")]);
+  const foreign = `<!doctype html><head><meta content="default-src 'none'; img-src *"></head><body>mine`;
+  writeFileSync(pathOf("edited"), edited, { mode: 0o600 });
+  writeFileSync(pathOf("foreign"), foreign);
+  writeFileSync(pathOf("read-only"), PAGE, { mode: 0o444 });
+  writeDashboard(fake.reports);
+  const linked = readFileSync(pathOf("edited"), "latin1");
+  assert.match(linked, LINK);
+  assert.equal(linked.replace(LINK, ""), edited.toString("latin1"));
+  assert.equal(statSync(pathOf("edited")).mode & 0o777, 0o600);
+  assert.equal(readFileSync(pathOf("foreign"), "utf8"), foreign);
+  assert.equal(readFileSync(pathOf("read-only"), "utf8"), PAGE);
+});
+
+test("an earlier page that cannot be written stays whole, and costs neither the verdict nor other links", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  const [{ night }] = await runNights(fake, [2]);
+  const folder = join(fake.reports, night);
+  const [large, small] = [join(folder, "a.html"), join(folder, "b.html")];
+  writeFileSync(large, `${PAGE}too large`);
+  writeFileSync(small, PAGE);
+  const names = readdirSync(folder);
+  const write = fs.writeFileSync;
+  const fullDisk = t.mock.method(fs, "writeFileSync", (path, data, options) => {
+    if (!String(data).endsWith("too large")) return write(path, data, options);
+    write(path, "half", options);
+    throw Object.assign(new Error("ENOSPC: no space left on device"), { code: "ENOSPC", errno: -28, syscall: "write" });
+  });
+  syncBuiltinESMExports();
+  const [next] = await runNights(fake, [2]).finally(() => {
+    fullDisk.mock.restore();
+    syncBuiltinESMExports();
+  });
+  assert.equal(next.outcome.status, "PASS");
+  assert.equal(readFileSync(large, "utf8"), `${PAGE}too large`);
+  assert.match(readFileSync(small, "utf8"), LINK);
+  assert.deepEqual(readdirSync(folder), names);
+  writeDashboard(fake.reports);
+  assert.match(readFileSync(large, "utf8"), LINK);
 });
 
 test("suite runs that are seconds or minutes apart have distinct labels", async (t) => {
