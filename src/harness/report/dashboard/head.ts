@@ -12,7 +12,7 @@ import {
   type Outcome,
   sourceName,
 } from "../../model/outcome.ts";
-import { leadingRun, runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
+import { baselineSubject, leadingRun, runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { nextStepsOf } from "../document/head.ts";
 import { type Html, html } from "../document/html.ts";
 import { headHtml } from "../document/page.ts";
@@ -113,7 +113,7 @@ function historyLead(reason: Evidence, latest: SuiteRun, links: ReportLinks): Le
   const next = nextStepsOf(outcomeOf(latest));
   const [own] = latest.runs.flatMap((run) =>
     (latest.gate?.thresholds ?? [])
-      .filter(({ text }) => `${runSubject(run)}: ${text}` === reason.subject)
+      .filter((threshold) => baselineSubject(run, threshold) === reason.subject)
       .map(({ text }) => ({ run, finding: thresholdFinding(reason, text) })),
   );
   if (own === undefined || own.finding === null) return { sentence: reason.summary, next };

@@ -2,7 +2,7 @@
 import { seriesSubject } from "../../metrics/trends/standing.ts";
 import { type Caveat, caveatOf } from "../../model/caveats.ts";
 import { leadingReason } from "../../model/outcome.ts";
-import { leadingRun, runSubject, type SuiteRun } from "../../model/suite-run.ts";
+import { baselineSubject, leadingRun, type SuiteRun } from "../../model/suite-run.ts";
 import { hostNoiseText } from "../dashboard/text.ts";
 import { noteCaveats, valueCaveats } from "./caveats.ts";
 import { passAnswer } from "./suite-pass.ts";
@@ -20,7 +20,7 @@ export function suiteCaveats(suiteRun: SuiteRun, series?: string): readonly Cave
     [...run.figures, ...(run.stalledFigures ?? [])].map(({ name, qualifiers }) => {
       const own = seriesSubject({ ...run, metric: name });
       const thresholds = (gate?.thresholds ?? []).filter(({ metric }) => metric === name);
-      const subjects = [own, ...thresholds.map(({ text }) => `${runSubject(run)}: ${text}`)];
+      const subjects = [own, ...thresholds.map((threshold) => baselineSubject(run, threshold))];
       return { name: own, qualifiers, isLeading: subject !== undefined && subjects.includes(subject) };
     }),
   );
