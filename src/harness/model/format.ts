@@ -172,3 +172,11 @@ export function significant(value: number): string {
   if (value >= 100) return formatCount(Math.round(value));
   return value >= 10 ? value.toFixed(1) : value.toFixed(2);
 }
+
+/**
+ * Makes a text that anyone may have written, such as a commit's subject, safe to show within a line: it cannot begin
+ * another line, control the terminal, or reorder what is displayed.
+ */
+export function plainLine(text: string): string {
+  return text.replaceAll(/[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu, " ");
+}

@@ -104,7 +104,7 @@ test("commits with the same build are tested once, and only the oldest of them c
   const oldest = repository.commit("oldest", { "server/a.go": "1" });
   repository.git("checkout", "-b", "topic");
   const parent = repository.commit("test", { "server/a_test.go": "", "tests/e2e/cluster.go": "" });
-  const change = repository.commit("\x1b]0;title\x07\x1b[31mred\x1b[0m\bbug", { "tests/go.mod": "" });
+  const change = repository.commit("\x1b]0;title\x07\x1b[31mred\x1b[0m\b\u202ebug", { "tests/go.mod": "" });
   repository.commit("changelog", { "CHANGELOG/3.md": "" });
   repository.git("checkout", "main");
   repository.git("merge", "--no-ff", "--no-edit", "topic");
@@ -125,7 +125,7 @@ test("commits with the same build are tested once, and only the oldest of them c
     assert.deepEqual([kind, good.id, bad.id], ["found", ...sides]);
     assert.deepEqual(
       candidates.map(({ title }) => title),
-      [`${change.slice(0, 10)} red bug`],
+      [`${change.slice(0, 10)} red  bug`],
     );
   }
 });

@@ -1,7 +1,7 @@
 /** Tells when a failure began: the last build that passed, the commits since, and how to find the one at fault. */
-import { stripVTControlCharacters } from "node:util";
+
 import { shellLine } from "../../../base/shell-word.ts";
-import { formatDuration, plural } from "../../model/format.ts";
+import { formatDuration, plainLine, plural } from "../../model/format.ts";
 import type { CommitRange, Onset, TestedCommit } from "../../model/onset.ts";
 import { evidenceOf } from "../../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
@@ -147,9 +147,4 @@ function buildOf({ commit, startedAt, dirtyTree }: TestedCommit): string {
 
 function shortHash(commit: string): string {
   return commit.slice(0, HASH_DIGITS);
-}
-
-/** A commit's author must not be able to begin a line, to control the terminal, or to reorder what is displayed. */
-function plainLine(text: string): string {
-  return stripVTControlCharacters(text).replaceAll(/[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu, " ");
 }

@@ -1,4 +1,5 @@
 /** Reads what a suite run needs to know from the repositories of its targets. Only this part of onsets runs git. */
+import { stripVTControlCharacters } from "node:util";
 import { clip } from "../../model/format.ts";
 import type { CommitLog } from "../../model/onset.ts";
 import type { SuiteRun } from "../../model/suite-run.ts";
@@ -52,11 +53,15 @@ async function logOf(repository: Repository, tips: readonly string[], countMax: 
     .filter((row) => row !== "")
     .map((row) => {
       const [id = "", parents = "", author = "", subject = ""] = row.split("\n");
-      const texts = { subject: clip(subject, TEXT_MAX_CHARACTERS), author: clip(author, TEXT_MAX_CHARACTERS) };
+      const texts = { subject: shortened(subject), author: shortened(author) };
       return { id, parents: parents === "" ? [] : parents.split(" "), ...texts };
     });
   const boundary = await repository.shallowCommits();
   return { commits, shallow: commits.map(({ id }) => id).filter((id) => boundary.includes(id)) };
+}
+
+function shortened(text: string): string {
+  return clip(stripVTControlCharacters(text), TEXT_MAX_CHARACTERS);
 }
 
 /** The field `commits` of a suite run, for the targets whose runs have not reported a build. */

@@ -3,6 +3,7 @@
  * can tell them apart, so chance could otherwise blame one that only edits the docs.
  */
 import { stripVTControlCharacters } from "node:util";
+import { plainLine } from "../../model/format.ts";
 import type { Line, Revision } from "../revision.ts";
 import type { Repository } from "./repository.ts";
 import type { Project } from "./snapshot.ts";
@@ -81,9 +82,8 @@ export class CommitLines {
     const rows = await this.#repository.git(["log", "--no-show-signature", "--format=%H%x00%P%x00%s", ...range, "--"]);
     return rows.split("\n").map((row) => {
       const [id = "", parents = "", subject = ""] = row.split("\0");
-      // A title is printed, and the author of a commit must not control the terminal.
-      const plain = stripVTControlCharacters(subject).replaceAll(/\p{Cc}/gu, " ");
-      return { revision: { id, title: `${id.slice(0, TITLE_HASH_DIGITS)} ${plain}` }, parents: parents.split(" ") };
+      const title = `${id.slice(0, TITLE_HASH_DIGITS)} ${plainLine(stripVTControlCharacters(subject))}`;
+      return { revision: { id, title }, parents: parents.split(" ") };
     });
   }
 }
