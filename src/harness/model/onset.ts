@@ -19,6 +19,10 @@ export interface Onset {
   readonly range?: CommitRange;
   /** Set if the runs that passed had other seeds, and so may have missed the failure. */
   readonly mayBeOlder?: true;
+  /** Set if `good` passed with another version of the entry or its plan, which may not have shown the failure. */
+  readonly hasPlanChanged?: true;
+  /** Set if an earlier suite run has reported the failure. */
+  readonly isReported?: true;
   /** The start of the last suite run before `good` that had the same failure. */
   readonly seenBefore?: string;
   /** The command that finds the commit. */
@@ -66,7 +70,7 @@ export interface CommitLog {
   readonly shallow: readonly string[];
 }
 
-/** The `bisect` commands that repeat an entry's runs, without the two builds and without what to search for. */
+/** The `bisect` commands that repeat an entry's runs, without the seed, the two builds and what to search for. */
 export interface BisectCommands {
   /** For a failure or a threshold of the entry's plan. */
   readonly run?: string;

@@ -209,6 +209,8 @@ export interface SuiteEntry {
   readonly isReplaceable?: true;
   /** For a target that is built from git, if the entry has failed or tracks metrics. */
   readonly bisect?: BisectCommands;
+  /** For every entry of such a target: a hash of what it ran and checked. A pass vouches only for the same hash. */
+  readonly planDigest?: string;
   /** For such a target: when the entry's failures began, the gravest first. Absent in a shard. */
   readonly onsets?: readonly Onset[];
 }

@@ -103,6 +103,13 @@ export function streakText(row: RunRow, suiteRuns: readonly SuiteRun[]): string 
   const versionIn = (column: number): string =>
     testedBuild(row.runs[column] as SuiteEntry, suiteRuns[column] as SuiteRun) ?? "an unknown build";
   const first = dayOf(suiteRuns[firstFailed] as SuiteRun);
+  // The gravest failure may be younger than the streak, such as a violation that follows a slowdown.
+  const began = row.runs[0]?.onsets?.[0]?.bad.startedAt;
+  const own = suiteRuns.findIndex(({ startedAt }) => startedAt === began);
+  if (own >= 0 && own < firstFailed && row.runs[own]) {
+    const since = own === 0 ? "New failure" : `Failed in this way since ${dayOf(suiteRuns[own] as SuiteRun)}`;
+    return `${since}; first seen with ${versionIn(own)}; another failure began on ${first}.`;
+  }
   const howLong = failures === 1 ? "New failure" : `Failed in ${failures} suite runs, since ${first}`;
   if (lastPassed === null) return `${howLong}; it has never passed.`;
   const [before, after] = [versionIn(lastPassed), versionIn(firstFailed)];

@@ -52,8 +52,15 @@ export function otherLimitSteps(onset: Onset): readonly NextStep[] {
   ];
 }
 
-function searchSteps({ bisect, range, isPaired }: Onset, forWhat: string): readonly NextStep[] {
-  if (bisect !== undefined) return [{ text: `Find the commit${forWhat}:`, command: bisect }];
+/** Explains why the `bisect` command of a limit has another good end than the list of commits. Else empty. */
+export function searchStartText({ bisect, good, isPaired }: Onset): string {
+  const startsEarlier = isPaired && bisect !== undefined && good?.startedAt !== undefined;
+  return startsEarlier ? "The search starts at the previous build, because the limit refers to it. " : "";
+}
+
+function searchSteps(onset: Onset, forWhat: string): readonly NextStep[] {
+  const { bisect, range, isPaired } = onset;
+  if (bisect !== undefined) return [{ text: `${searchStartText(onset)}Find the commit${forWhat}:`, command: bisect }];
   if (isPaired || range === undefined || !("count" in range) || range.count < 2) return [];
   return [{ text: `To find the commit${forWhat}, repeat the run with each of these commits in \`--target\`.` }];
 }
@@ -67,18 +74,26 @@ export function slowerFunctionSteps({ comparison }: SuiteEntry): readonly NextSt
   return [{ text: "The function that got slower the most, against the previous build:", details: [plainLine(line)] }];
 }
 
-/** The two builds, what limits the answer, and the commits. */
+/** Whether the failure is new, the two builds, what limits the answer, and the commits. */
 export function rangeStep(onset: Onset): NextStep {
-  const { good, bad, range, mayBeOlder, seenBefore } = onset;
+  const step = buildsStep(onset);
+  return onset.isReported ? { ...step, text: `This failure is not new. ${step.text}` } : step;
+}
+
+function buildsStep(onset: Onset): NextStep {
+  const { good, bad, range, hasPlanChanged } = onset;
   const first = `the first bad one is ${buildOf(bad)}`;
   if (good === undefined)
     return {
       text: `The first bad build is ${buildOf(bad)}. No earlier suite run has passed this entry, so no commit is known to be good.`,
     };
   if (range?.kind === "same") {
+    const cause = hasPlanChanged
+      ? "the entry or its plan has changed since"
+      : "the failure depends on chance, or the plan or the host has changed";
     const why =
       good.dirtyTree === bad.dirtyTree
-        ? "so no commit is to blame: the failure depends on chance, or the plan or the host has changed"
+        ? `so no commit is to blame: ${cause}`
         : "with other uncommitted changes, so look for the cause in those";
     const when = good.startedAt === undefined ? "is the previous build" : `passed on ${good.startedAt.slice(0, 10)}`;
     return { text: `The first bad build is ${buildOf(bad)}. The same commit ${when}, ${why}.` };
@@ -87,14 +102,20 @@ export function rangeStep(onset: Onset): NextStep {
     good.startedAt === undefined
       ? `No earlier suite run has passed this entry. The previous build is ${buildOf(good)}, and ${first}.`
       : `The last good build is ${buildOf(good)}, and ${first}.`,
-    ...(seenBefore === undefined
-      ? []
-      : [`The same failure occurred on ${seenBefore.slice(0, 10)}, so the bug is probably older.`]),
-    ...(mayBeOlder && seenBefore === undefined ? ["The runs have random seeds, so the bug may be older."] : []),
+    ...doubtSentences(onset),
     ...dirtySentences(onset),
     rangeSentence(onset, good),
   ];
   return { text: sentences.join(" "), details: rangeLines(onset, good.commit, range) };
+}
+
+/** The strongest reason why the good build may have the bug too. */
+function doubtSentences({ seenBefore, hasPlanChanged, mayBeOlder }: Onset): readonly string[] {
+  if (seenBefore !== undefined)
+    return [`The same failure occurred on ${seenBefore.slice(0, 10)}, so the bug is older, or it has returned.`];
+  if (hasPlanChanged)
+    return ["The entry or its plan has changed since the good build passed, so the bug may be older."];
+  return mayBeOlder ? ["The runs have random seeds, so the bug may be older."] : [];
 }
 
 function dirtySentences({ good, bad }: Onset): readonly string[] {

@@ -12,7 +12,7 @@ import {
 } from "../../model/suite-run.ts";
 import type { NextStep } from "../document/result.ts";
 import { metricWords } from "./metric-change.ts";
-import { otherLimitSteps, rangeStep, slowerFunctionSteps } from "./onset.ts";
+import { otherLimitSteps, rangeStep, searchStartText, slowerFunctionSteps } from "./onset.ts";
 import { certaintyText, changeText, limitText } from "./paired-change.ts";
 import type { Names } from "./paired-headline.ts";
 import { causeStep, raisedLimits } from "./paired-steps.ts";
@@ -93,7 +93,12 @@ function searchSteps({ run, lastGood, firstBad, lastBad, current }: OpenLimit): 
   if (onset?.good !== undefined) {
     // A limit that failed later than the entry's largest has a cause of its own.
     const others = onsets.filter((one) => one !== onset).flatMap((one) => otherLimitSteps(one));
-    return [rangeStep(onset), ...slower, { ...step, text: `${grown} ${step.text}`.trimStart() }, ...others];
+    return [
+      rangeStep(onset),
+      ...slower,
+      { ...step, text: `${grown} ${searchStartText(onset)}${step.text}`.trimStart() },
+      ...others,
+    ];
   }
   if (lastGood === null && firstBad.change === current) return [step, ...slower];
   const good = lastGood === null ? `the previous build, ${buildText(pinned.build)}` : pointText(lastGood);

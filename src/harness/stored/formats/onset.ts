@@ -27,6 +27,8 @@ export const ONSET: Format<Onset> = format(
     bad: tested,
     range: range.optional(),
     mayBeOlder: z.literal(true).optional(),
+    hasPlanChanged: z.literal(true).optional(),
+    isReported: z.literal(true).optional(),
     seenBefore: timestamp.optional(),
     bisect: text.optional(),
   }),

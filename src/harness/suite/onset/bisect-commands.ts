@@ -47,7 +47,6 @@ export function bisectField(
     ...(duration === undefined ? [] : ["--duration", duration]),
     ...(entry.kind === "upgrades" && suite.against !== null ? ["--upgrade-from", suite.against] : []),
     ...entry.thresholds.filter((text) => !refersToBaseline(text)).flatMap(thresholdSetting),
-    ...["--seed", `${line.seed}`],
   );
   const phase = entry.kind === "upgrades" || entry.plan.faults.length > 0 ? null : comparedPhase(entry.plan);
   const metrics = tracked.filter((name) => phase && readLimits([`${name} 2x`], entry.plan, phase).errors.length === 0);
@@ -57,28 +56,30 @@ export function bisectField(
 }
 
 /** Null if `bisect` cannot follow the symptom. The limit of a comparison has its command already. */
-export function bisectCommand({ run, symptom }: Suspect, { good, bad }: BisectEnds): string | null {
+export function bisectCommand({ run, symptom, firstBad }: Suspect, { good, bad }: BisectEnds): string | null {
   const commands: BisectCommands = run.bisect ?? {};
   const line = (start: string | undefined, question: readonly string[]): string | null =>
     start === undefined ? null : shellLine(start, [...question, "--good", good, "--bad", bad]);
+  // The bad end is the first bad build, so the search begins with the seed that failed there.
+  const seeded = commands.run && shellLine(commands.run, ["--seed", `${firstBad.run.seed}`]);
   switch (symptom.kind) {
     case "failure": {
       const finding = commands.findings?.find(({ failure }) => includesFailure([failure], symptom.failure));
-      return line(finding?.command ?? commands.run, ["--check", checkOf(symptom.failure)]);
+      return line(finding?.command ?? seeded, ["--check", checkOf(symptom.failure)]);
     }
     case "threshold":
-      return line(commands.run, ["--check", symptom.text]);
+      return line(seeded, ["--check", symptom.text]);
     case "metric": {
       const { before, after } = symptom;
       const change = after.value / before - 1;
       if (commands.paired?.metrics.includes(after.name) && Number.isFinite(change))
         return line(commands.paired.command, ["--limit", halfOfChange(after.name, change, after.better === "lower")]);
-      return line(commands.run, newThreshold({ ...after, value: (before + after.value) / 2 }));
+      return line(seeded, newThreshold({ ...after, value: (before + after.value) / 2 }));
     }
     case "other": {
       const pairs = run.previous?.pairs ?? [];
       const worse = pairs[0]?.find(({ name }) => name === worseInAll(pairs)[0]);
-      return worse === undefined ? null : line(commands.run, newThreshold(metricOf(worse.name, worse.limit, 1)));
+      return worse === undefined ? null : line(seeded, newThreshold(metricOf(worse.name, worse.limit, 1)));
     }
     case "limit":
       return null;

@@ -22,7 +22,8 @@ export function withOnsets(
     const key = JSON.stringify([runSubject(run), firstBad.suiteRun.startedAt, symptom.kind === "limit"]);
     const log = logs.find(({ target }) => target === run.target);
     const onset = found.has(key) ? null : onsetOf(suspect, current, log);
-    if (onset !== null) found.set(key, { run, onset });
+    if (onset !== null)
+      found.set(key, { run, onset: isNew(onset, run, history) ? onset : { ...onset, isReported: true } });
   }
   const all = [...found.values()];
   const runs = current.runs.map((run) => {
@@ -31,7 +32,7 @@ export function withOnsets(
   });
   const [bisect] = all
     .filter(({ onset }) => current.outcome.reasons.some(({ subject }) => subject === onset.subject))
-    .flatMap(({ run, onset }) => (isNew(onset, run, history) ? bisectionOf(onset) : []));
+    .flatMap(({ onset }) => (onset.isReported ? [] : bisectionOf(onset)));
   return { ...current, runs, ...(bisect && { bisect }) };
 }
 
@@ -66,6 +67,9 @@ function onsetOf(suspect: Suspect, current: SuiteRun, log: CommitLog | undefined
   const range = goods && rangeOf(goods, bad.commit, firstBad, log);
   const bisect = commandOf(suspect, good, bad, range);
   const isRandom = run.part === "search" || run.part === "hunts" || passed[0]?.run.seed !== firstBad.run.seed;
+  // Up to 0.9.0, a history has no digests.
+  const before = passed.find(({ suiteRun }) => suiteRun.startedAt === good?.startedAt)?.run.planDigest;
+  const after = firstBad.run.planDigest;
   return {
     subject: reason.subject,
     ...(symptom.kind === "limit" && { metric: symptom.open.firstBad.change.metric, isPaired: true }),
@@ -75,6 +79,7 @@ function onsetOf(suspect: Suspect, current: SuiteRun, log: CommitLog | undefined
     bad,
     ...(range && { range }),
     ...(symptom.kind === "failure" && tested.length > 0 && isRandom && { mayBeOlder: true }),
+    ...(before !== undefined && after !== undefined && before !== after && { hasPlanChanged: true }),
     ...(seenBefore && { seenBefore: seenBefore.suiteRun.startedAt }),
     ...(bisect !== null && { bisect }),
   };

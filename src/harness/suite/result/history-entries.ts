@@ -21,6 +21,7 @@ import { bisectField } from "../onset/bisect-commands.ts";
 import { lostSettingEvidence } from "../previous/lost-settings.ts";
 import { previousBuildOf, previousEvidence, previousRemark } from "../previous/previous-evidence.ts";
 import { sameBuildWarnings } from "../previous/same-build.ts";
+import { planDigestOf } from "../run/digest.ts";
 import { replacementOf } from "../run/replaced-builds.ts";
 import { argumentsOf, seedOf } from "../run/run-arguments.ts";
 import { detectedBug, type Job, listedJobs, MEASUREMENTS_MAX, trialsOf } from "../schedule.ts";
@@ -167,6 +168,7 @@ function measuredEntry(
   };
   return {
     ...line,
+    ...(isSourceTarget(line.target) && { planDigest: planDigestOf(job.entry) }),
     ...bisectField(line, job.entry, ended, facts),
     ...(job.part === "search" && isTolerable(evidence) && { isTolerable: true }),
   };

@@ -3,7 +3,15 @@ import { createHash } from "node:crypto";
 import { hashedForms, OLD_PLAN } from "../../model/old-spellings.ts";
 import { isFileTarget } from "../../model/plan.ts";
 import { hashedPlan } from "../../plan/record.ts";
-import { comparesPrevious, type EntryGroup, entryGroups, isBugPlan, limitsOf, skipsIfUnsupported } from "../entry.ts";
+import {
+  comparesPrevious,
+  type EntryGroup,
+  entryGroups,
+  isBugPlan,
+  limitsOf,
+  type PortableEntry,
+  skipsIfUnsupported,
+} from "../entry.ts";
 import type { Suite } from "../suite.ts";
 
 /**
@@ -21,6 +29,11 @@ export function possibleDigests(suite: Suite): readonly string[] {
   const variants = suite.failsOnRegression ? [suite, { ...suite, failsOnRegression: false }] : [suite];
   const texts = variants.flatMap((one) => [OLD_PLAN.name, OLD_PLAN.standard].map((name) => hashedText(one, name)));
   return texts.flatMap((text) => hashedForms(text)).map(hashOf);
+}
+
+/** A hash of what one entry runs and checks. The fingerprint alone leaves out the checks. */
+export function planDigestOf({ fingerprint, scale, thresholds, plan }: PortableEntry): string {
+  return hashOf(JSON.stringify([fingerprint.id, scale, thresholds, plan.checks, plan.failOnLog, plan.thresholds]));
 }
 
 function hashOf(text: string): string {

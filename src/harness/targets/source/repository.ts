@@ -10,12 +10,13 @@ const GIT_TIMEOUT_MS = 5 * 60_000;
 const OUTPUT_MAX_CHARACTERS = 32 * 2 ** 20;
 /** git sets these for its hooks, from which faultline may be run. */
 const SELECTING_VARIABLE = /^GIT_(DIR|COMMON_DIR|WORK_TREE|INDEX_FILE|PREFIX|\w*OBJECT_DIRECTOR\w+|\w+_PATHSPECS)$/;
-/** Each of these features would run a program, write into the repository, or leave files out. */
+/** Each of these features would run a program, write into the repository, leave files out, or garble text. */
 const SETTINGS = [
   "core.hooksPath=/dev/null",
   "core.fsmonitor=false",
   "core.splitIndex=false",
   "core.sparseCheckout=false",
+  "i18n.logOutputEncoding=UTF-8",
   "submodule.recurse=false",
 ].flatMap((setting) => ["-c", setting]);
 

@@ -125,6 +125,7 @@ test("a slowdown lists its commits and its function once, and a graver failure t
   const slow = await night(1.5);
   assert.match(slow.text, /adds 1 commit:\n +\w+ slower \(Test\)\n.*\n +auditKey \(kv\.ts\), under range: /);
   assert.deepEqual(slow.text.match(/faultline bisect .*/g), [slow.suiteRun.bisect.command]);
+  assert.match(slow.text, /The search starts at the previous build, because the limit refers to it\. Find the commit:/);
   nights.commit("stale");
   const both = await night(1.5, STALE_READ);
   assert.match(both.text, /stale \(Test\).*bisect safety.*slower \(Test\).*auditKey.*bisect steady/s);

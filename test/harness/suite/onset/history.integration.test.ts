@@ -4,6 +4,7 @@ import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { printable } from "../../../../src/commands/shared/printable.ts";
+import { about } from "../../../../src/harness/model/outcome.ts";
 import { junitOf } from "../../../../src/harness/report/ci/junit.ts";
 import { resultMarkdown } from "../../../../src/harness/report/document/markdown.ts";
 import { mergeFolders } from "../../../../src/harness/suite/folder/merge-folders.ts";
@@ -80,7 +81,7 @@ test("a first night, and a commit that has passed before, get no bisection", asy
   nights.commit("last");
   assert.match(
     (await nights.run(STALE_READ)).text,
-    /same failure occurred on 2026-01-03, so the bug is probably older/,
+    /same failure occurred on 2026-01-03, so the bug is older, or it has returned/,
   );
 });
 
@@ -184,4 +185,56 @@ test("a commit's subject and author stay text in the terminal, Markdown, JUnit a
     assert.match(markup, /The last good build.*&lt;script&gt;x.*\(\*Eve\* &amp; co\).*faultline bisect safety/s);
     assert.ok(!markup.includes("<script>x"));
   }
+});
+
+test("a pass with another version of the plan does not vouch for its build", async (t) => {
+  const { nights } = await afterPass(t);
+  nights.commit("harmless");
+  const changed = /The entry or its plan has changed since the good build passed, so the bug may be older/;
+  assert.doesNotMatch((await nights.run(STALE_READ)).text, changed);
+  await nights.run();
+  nights.entries = { plans: [{ plan: "safety", members: 5 }] };
+  const crash = failing({ kind: "crash", site: null });
+  assert.match((await nights.run(crash)).text, /so no commit is to blame: the entry or its plan has changed since\./);
+  await nights.run();
+  nights.commit("innocent");
+  nights.entries = { plans: [{ plan: "safety", members: 5, rate: 50 }] };
+  const { text } = await nights.run(failing({ kind: "crash", site: "out of range" }));
+  assert.match(text, changed);
+  assert.doesNotMatch(text, /random seeds/);
+});
+
+test("a failure that goes on says so, and keeps the seed that failed on its first bad build", async (t) => {
+  const { nights } = await afterPass(t);
+  nights.commit("bad");
+  const first = await nights.run(STALE_READ);
+  nights.commit("later");
+  const again = await nights.run(STALE_READ);
+  assert.doesNotMatch(first.text, /not new/);
+  assert.match(again.text, /This failure is not new\. The last good build/);
+  assert.notEqual(again.suiteRun.runs[0].seed, first.suiteRun.runs[0].seed);
+  assert.equal(again.onset.bisect, first.onset.bisect);
+});
+
+test("the dashboard does not date a violation from an earlier failure of the same entry", async (t) => {
+  const { nights } = await afterPass(t);
+  const head = () => readFileSync(join(nights.fake.reports, "index.html"), "utf8").split("</header>")[0];
+  nights.commit("slow");
+  await nights.run({ exitCode: 1, evidence: [{ ...about("threshold", "p99"), kind: "threshold", summary: "slow" }] });
+  const stale = nights.commit("stale").slice(0, 7);
+  await nights.run(STALE_READ);
+  assert.match(
+    head(),
+    new RegExp(`New failure; first seen with [^;]*${stale}[^;]*; another failure began on Fri 2 Jan`),
+  );
+  nights.commit("later");
+  await nights.run(STALE_READ);
+  assert.match(head(), new RegExp(`Failed in this way since Sat 3 Jan; first seen with [^;]*${stale}`));
+});
+
+test("the commits are listed whatever encoding the user has chosen for git's log", async (t) => {
+  const { nights } = await afterPass(t);
+  nights.commit("Größe");
+  nights.repository.git("config", "i18n.logOutputEncoding", "ISO-8859-1");
+  assert.deepEqual(subjectsOf((await nights.run(STALE_READ)).onset), ["Größe"]);
 });
