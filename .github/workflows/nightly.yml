@@ -21,9 +21,12 @@ jobs:
           # The release whose standard library instrumented builds rewrite.
           go-version: "1.27"
           cache: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
       # The steps traefik and kubeadm install their programs with micromamba.
       - uses: mamba-org/setup-micromamba@v2
-      # Many steps skip without root. sudo would replace the PATH, which has Node, Go and micromamba.
+      # Many steps skip without root. sudo would replace the PATH, which has Node, Go, Python and micromamba.
       - run: sudo --preserve-env=GITHUB_STEP_SUMMARY env "PATH=$PATH" bash .ci/nightly 330
       # The upload runs without root, and could not read root's run folders.
       - if: failure()
