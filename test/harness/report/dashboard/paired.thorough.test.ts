@@ -53,7 +53,10 @@ test("the head is about an exceeded limit, also on an undecided night, and claim
   assert.match(partOf(fake, /<header>.*<\/header>/s), /No unresolved regression/);
   assert.match(partOf(fake, /id="chart-1".*?<\/figure>/s), />baseline<.*class="curve dashed"[^>]* d="M\d+ 75 \d+ 75"/s);
   for (const [night, headline] of [
-    [{ cpu: 1.1 }, /<h1>This build uses [\d.]+ to [\d.]+ % more CPU per request than the previous build.*ts=…\/b9 beside ts=…/s],
+    [
+      { cpu: 1.1 },
+      /<h1>This build uses [\d.]+ to [\d.]+ % more CPU per request than the previous build.*ts=…\/b9 beside ts=…/s,
+    ],
     [{ pairs: 2 }, /<h1>This build has not shown that a regression is fixed: CPU per request .* it stays open/s],
   ]) {
     await runPaired(fake, [{ ...night, more: UNPAIRED }]);

@@ -149,7 +149,10 @@ test("a chart has a red line only for an unresolved regression, and says what be
       .flatMap(([, kind, labels = ""]) =>
         [...labels.matchAll(/<span[^>]*>([^<]*)/g)].map(([, label]) => `${kind}: ${label}`),
       );
-    assert.equal(page.includes("1 unresolved regression"), marks.some((mark) => mark.startsWith("alert")));
+    assert.equal(
+      page.includes("1 unresolved regression"),
+      marks.some((mark) => mark.startsWith("alert")),
+    );
     assert.equal(page.includes("No unresolved regression"), !/<h1>[^<]*egression/.test(page));
     return marks;
   };
