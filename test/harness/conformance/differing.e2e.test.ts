@@ -71,10 +71,9 @@ function conformance(target: string, rows: string, ...args: readonly string[]) {
 test("a run leads with a lost event, and names the deviation for an earlier difference", async () => {
   const { code, text, page, markdown } = await run(storeWith(["later-headers", "lost-event"]));
   equal(code, 2, text);
-  for (const output of [text, markdown, page]) {
-    match(output, /Consistency violation: watch, linearizable/);
-    match(output, /can declare the deviation later-txn-headers/);
-  }
+  for (const output of [text, markdown]) match(output, /Consistency violation: watch, linearizable/);
+  match(page, /Consistency violation: missed event \(and \d+ more\)/);
+  for (const output of [text, markdown, page]) match(output, /can declare the deviation later-txn-headers/);
   equal(/<article class="incident".*?<h3>\d\. (.*?) </s.exec(page)?.[1], "missed event");
 });
 
@@ -141,7 +140,7 @@ test("a hash that never changes, and a compaction that changes nothing, are no e
   const { code, text } = await run(store, "--set", "checks=[hashes]", "--set", faults, "--verbose");
   equal(code, 3, text);
   match(text, /hashes: The hash is the same before and after the last write/);
-  match(text, /no compaction succeeded: \S+ acknowledged the compaction at revision \d+, but still serves/);
+  match(text, /\S+ acknowledged the compaction at revision \d+, but still serves/);
 });
 
 test("with --profile kubernetes, only the answer yes passes, unless there is a previous build", async () => {

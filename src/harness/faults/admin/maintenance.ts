@@ -1,4 +1,5 @@
 /** The maintenance requests that faults share. Each gets its verdict from `AdminSender`, and rejects if it fails. */
+
 import { createHash } from "node:crypto";
 import type { EtcdClient } from "../../../client/client.ts";
 import type { CallOptions } from "../../../client/retry.ts";
@@ -6,6 +7,7 @@ import { isCompacted } from "../../model/etcd-errors.ts";
 import type { RevisionOptions } from "../../model/hashes.ts";
 import { declares } from "../../model/store-traits.ts";
 import type { FaultContext } from "../fault.ts";
+import { UnverifiedError } from "../fault.ts";
 import { BRIEFLY, type Operator, TaskError, UNUSED_KEY } from "../members/operator.ts";
 import { AdminSender } from "./sender.ts";
 
@@ -64,7 +66,9 @@ export class Maintenance {
       this.#hasRefusedHistory = isCompacted((error as Error).message);
       return;
     }
-    throw new TaskError(
+    // No other compaction makes up for this, since one at revision 1 succeeds without discarding anything.
+    throw new UnverifiedError(
+      "no-effect",
       `${member} acknowledged the compaction at revision ${revision}, but still serves the revision before it`,
     );
   }
