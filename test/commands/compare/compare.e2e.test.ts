@@ -16,7 +16,6 @@ const compare = (...args: readonly string[]): Faultline =>
   new Faultline(["compare", ...args, "--out", workspace.reports, "--seed", "7"]);
 
 for (const [name, cause] of [
-  ["skip-sync", /^FAIL {2}mutant:skip-sync acknowledges puts before they are synced: /m],
   [
     "read-locally",
     /^FAIL {2}safety run of mutant:read-locally: Consistency violation \(linearizable\).*stale read: client \d+'s get /ms,

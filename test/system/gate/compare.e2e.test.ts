@@ -29,6 +29,15 @@ nightlyTest("a comparison warns for each build of a round trip that Shopify's pr
     assert.ok(stdout.includes(` ${build}: Round trips between sites took 0 ms instead of 0.4 ms`), stdout);
 });
 
+// This test is in the tier `gate`, because the flushes of other tests can hide the lack of syncs.
+test("a build that skips its syncs fails before any pair is measured", async () => {
+  const options = ["--duration", "4s", "--seed", "7", "--out", workspace.reports];
+  const { code, stdout, stderr } = await faultline("compare", "mutant:skip-sync", "ts", ...options);
+  assert.equal(code, 2, stderr + stdout);
+  assert.match(stdout, /^FAIL {2}mutant:skip-sync acknowledges puts before they are synced: /m);
+  assert.doesNotMatch(stderr, /pair 1 of/);
+});
+
 // The runs mostly wait, so two at a time cost no accuracy.
 describe("compare fails a build that", { concurrency: 2 }, () => {
   nightlyTest("hangs in its first safety run only", async () => {

@@ -1,12 +1,13 @@
 /**
  * Detects from outside whether a server syncs before it acknowledges: with one put at a time, a disk cache must be
  * flushed between each request and its response. Linux counts flushes per disk, not per process
- * (Documentation/admin-guide/iostats.rst, field 16). Other processes inflate the total, but do not flush during every
- * put.
+ * (Documentation/admin-guide/iostats.rst, field 16). Other processes inflate the total, so the count proves syncs only
+ * if pauses as long as a put pass without a flush.
  */
 
 import { closeSync, fdatasyncSync, openSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { sum } from "../../../base/sum.ts";
 
 const DISK_STATS = "/proc/diskstats";
@@ -17,6 +18,8 @@ const TRIED_SYNCS = 10;
 export const PUTS = 300;
 /** The number of puts without a flush that is tolerated as chance. */
 export const MISSING_MAX = 2;
+/** The first pauses may still have the flushes of slower members. */
+const PAUSES_MIN = 10;
 
 /** The number of flushes of all disks since boot, or null if the system does not report it. */
 export function flushesDone(statistics: string = readStatistics()): number | null {
@@ -48,21 +51,38 @@ export function countsFlushes(folder: string): boolean {
 
 /**
  * Sends sequential puts. Returns 1 if at most `MISSING_MAX` of them lacked a disk flush; otherwise stops, and returns
- * the share that had one. Returns null if the time was up after so few puts that chance would excuse them all.
+ * the share that had one. Returns null if the time was up after so few puts that chance would excuse them all, or
+ * if other processes flush so often that a server without syncs would have passed too.
  */
 export async function flushedShare(
   put: () => Promise<unknown>,
   done: () => number,
   isTimeUp: () => boolean = () => false,
 ): Promise<number | null> {
+  const startMs = performance.now();
   let flushed = 0;
-  for (let puts = 1; puts <= PUTS && !isTimeUp(); puts++) {
+  let puts = 0;
+  while (puts < PUTS && !isTimeUp()) {
     const before = done();
     await put();
+    puts++;
     if (done() > before) flushed++;
     if (puts - flushed > MISSING_MAX) return flushed / puts;
   }
-  return flushed === 0 ? null : 1;
+  if (flushed === 0) return null;
+  const putMs = (performance.now() - startMs) / puts;
+  return (await hasQuietPauses(Math.max(puts, PAUSES_MIN), putMs, done)) ? 1 : null;
+}
+
+/** Whether more than `MISSING_MAX` of up to `count` pauses pass without a flush. */
+async function hasQuietPauses(count: number, pauseMs: number, done: () => number): Promise<boolean> {
+  let quiet = 0;
+  for (let i = 0; i < count && quiet <= MISSING_MAX; i++) {
+    const before = done();
+    await sleep(pauseMs);
+    if (done() === before) quiet++;
+  }
+  return quiet > MISSING_MAX;
 }
 
 function readStatistics(): string {

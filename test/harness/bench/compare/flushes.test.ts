@@ -33,6 +33,19 @@ test("a server that does not sync is detected even while other processes flush t
   assert.equal(unsynced({ flushed: null }), null);
 });
 
+test("a disk that other processes flush all the time proves nothing", async () => {
+  let [done, puts] = [0, 0];
+  const put = async (): Promise<void> => void puts++;
+  assert.equal(
+    await flushedShare(
+      put,
+      () => done++,
+      () => puts === 20,
+    ),
+    null,
+  );
+});
+
 test("a probe whose time is up before any flush has shown nothing", async () => {
   let puts = 0;
   const put = async (): Promise<void> => void puts++;
