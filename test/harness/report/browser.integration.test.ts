@@ -94,7 +94,7 @@ test("the report works in a browser, without errors or network requests", { skip
       assert.equal(await page.evaluate("location.hash"), "#incident-1");
       await page.drag(await pointIn(".surroundings summary", 0.1));
       await page.movePointer(...(await pointIn(".surroundings .number")));
-      assert.match(await text(".tip"), /client 0 · n1: get k3 → k3 = 7 .* took 400 µs/);
+      assert.match(await text(".tip"), /client 0 · n1: linearizable get k3 → k3 = 7 .* took 400 µs/);
       for (let i = 0; i < 2; i++)
         await page.drag(await pointIn(".surroundings .area", 0.47), await pointIn(".surroundings .area", 0.53));
       assert.match(await text(".surroundings output"), /^6\.64\d s to 6\.65\d s$/);
