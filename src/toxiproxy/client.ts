@@ -1,5 +1,7 @@
 /** The harness's client for the Toxiproxy HTTP API. */
 
+import { type IncomingMessage, request } from "node:http";
+import { text as readText } from "node:stream/consumers";
 import { Toxiproxy } from "toxiproxy-node-client";
 import { messageOf } from "../base/error-message.ts";
 import type { ConnectionPorts } from "./connection.ts";
@@ -230,40 +232,41 @@ class HttpClient {
   }
 
   async delete(url: string): Promise<void> {
-    await this.#fetch("DELETE", url);
+    await this.#send("DELETE", url);
   }
 
   async getText(url: string): Promise<string> {
-    return this.#fetch("GET", url);
+    return this.#send("GET", url);
   }
 
   async #request<T>(method: string, url: string, body?: unknown): Promise<{ data: T }> {
-    const text = await this.#fetch(method, url, body);
+    const text = await this.#send(method, url, body);
     return { data: (text === "" ? undefined : JSON.parse(text)) as T };
   }
 
-  async #fetch(method: string, url: string, body?: unknown): Promise<string> {
+  async #send(method: string, url: string, body?: unknown): Promise<string> {
     // The root is left out, because it may hold a token.
     const what = `${method} ${url.slice(this.#root.length).split("?", 1)[0]}`;
-    const { status, text } = await fetch(url, {
-      method,
-      headers: { "content-type": "application/json" },
-      signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),
-      ...(body === undefined ? {} : { body: JSON.stringify(body) }),
-    }).then(
-      async (response) => ({ status: response.status, text: await response.text() }),
-      (error: unknown) => {
-        throw new ToxiproxyRequestError(what, null, reason(error));
-      },
-    );
+    const { status, text } = await exchange(method, url, body).catch((error: Error) => {
+      // An abort has the timeout as its cause.
+      throw new ToxiproxyRequestError(what, null, messageOf(error.cause ?? error));
+    });
     if (status >= 200 && status < 300) return text;
     throw new ToxiproxyRequestError(what, status, `${status} ${errorText(text)}`);
   }
 }
 
-/** `fetch` reports only "fetch failed"; the system error is in its `cause`. */
-function reason(error: unknown): string {
-  return messageOf(error instanceof Error ? (error.cause ?? error) : error);
+/**
+ * Sends one request on a connection of its own. The library runs in an application's process, where `fetch` may be
+ * mocked or lead through a proxy. Its first call would also set a global dispatcher, and compile an HTTP parser.
+ */
+async function exchange(method: string, url: string, body: unknown): Promise<{ status: number; text: string }> {
+  const headers = { "content-type": "application/json" };
+  const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    request(url, { method, headers, signal, agent: false }, resolve).on("error", reject).end(JSON.stringify(body));
+  });
+  return { status: response.statusCode as number, text: await readText(response) };
 }
 
 function errorText(body: string): string {

@@ -73,10 +73,9 @@ export class ManagedProcess {
 
   static readonly #running: Set<ManagedProcess> = new Set();
 
-  static {
-    process.on("exit", () => {
-      for (const each of ManagedProcess.#running) each.#signal("SIGKILL");
-    });
+  /** Listens for this process's exit only while something runs, so that the library leaves no listener behind. */
+  static #killAll(): void {
+    for (const each of ManagedProcess.#running) each.#signal("SIGKILL");
   }
 
   private constructor(options: ProcessOptions, child: ChildProcess, pid: number, family?: string, pipe?: OutputPipe) {
@@ -92,6 +91,7 @@ export class ManagedProcess {
         if (family !== undefined) await this.#descendantsGone();
         if (pipe !== undefined) await pipe.drain();
         ManagedProcess.#running.delete(this);
+        if (ManagedProcess.#running.size === 0) process.off("exit", ManagedProcess.#killAll);
         options.registry.remove(pid);
         resolve(this.#exit);
       });
@@ -117,6 +117,7 @@ export class ManagedProcess {
       if (child.pid === undefined)
         throw new SpawnError(`cannot start ${options.name}: ${program} is not an executable program`);
       const managed = new ManagedProcess(options, child, child.pid, family, pipe);
+      if (ManagedProcess.#running.size === 0) process.on("exit", ManagedProcess.#killAll);
       ManagedProcess.#running.add(managed);
       try {
         options.registry.add(options.name, child.pid, family);

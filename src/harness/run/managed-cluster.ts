@@ -64,7 +64,8 @@ export async function withManagedCluster<Result>(
   // Leave auth disabled: the plan's users exist for its own load, and the application has no passwords for them.
   const withoutUsers = { ...given.plan, clients: { ...given.plan.clients, users: 0 } };
   const plan = given.injectsFaults === false ? withoutUsers : withProxies(withoutUsers);
-  const options = { ...given, plan, target, signal: interruption.signal };
+  // Without a report, nothing would show the latency of syncs.
+  const options = { ...given, plan, target, signal: interruption.signal, measuresSyncs: false };
   checkReportsDir(reportsDir);
   refuseImpossible({ ...options, withoutLoad: true });
   const runtime = await unlessInterrupted(runtimeOfPlan(options), interruption, "the cluster was up");
