@@ -12,7 +12,7 @@ if (Number.parseInt(process.versions.node, 10) < NODE_MIN) {
 
 const argv = process.argv.slice(2);
 // The bundle has its own copy of these modules, so they must not depend on state or on the identity of a class.
-const [{ allowsPlugins, uncaughtFailure }, { exitAfterOutput, exitNow, skipTeardownAtExit }] = await Promise.all([
+const [{ uncaughtFailure }, { exitAfterOutput, exitNow, skipTeardownAtExit }] = await Promise.all([
   import("./commands/bug-text.ts"),
   import("./env/node/exit.ts"),
 ]);
@@ -30,20 +30,9 @@ process.on("unhandledRejection", (error) => {
 // Keep running if the reader of the progress output goes away (`| head`, or a closed terminal).
 process.stderr.on("error", () => undefined);
 
-type Program = typeof import("./commands/program.ts");
-
-/**
- * A plugin imports the compiled modules, and must share their classes and state with the command. So the bundle, which
- * starts faster, is used only if no plugin can be loaded. A worker receives its plugins with its tasks.
- */
-async function loadProgram(): Promise<Program> {
-  if (allowsPlugins(argv) || argv[0] === "worker") return await import("./commands/program.ts");
-  const { runBundle } = await import("./bundle/run.ts");
-  return runBundle("faultline") as Program;
-}
-
 try {
-  const { loadRedact, runProgram } = await loadProgram();
+  const { loadEntry } = await import("./bundle/harness.ts");
+  const { loadRedact, runProgram } = loadEntry("command") as typeof import("./commands/program.ts");
   redact = await loadRedact();
   const exitCode = await runProgram(argv);
   // A reader that goes away now does not change the exit code.

@@ -3,6 +3,8 @@
  * the licences of the packages in it, and does the same for testcontainers and Vega. A bundle is rebuilt only if one of
  * its inputs has changed. `--servers` builds only what a source target runs.
  *
+ * It also replaces the compiled index.js, so that the library runs from faultline's bundle.
+ *
  * The package leaves out the code cache of the server with mutants and test hooks. That saves 3 MB of every
  * installation, and costs about 50 ms at each start of such a member.
  */
@@ -14,6 +16,7 @@ import { exitAfterOutput } from "../env/node/exit.ts";
 import { positionsFile } from "../env/node/source-positions.ts";
 import { replaceFile, writeCodeCache } from "./code-cache.ts";
 import { LOCK_FILES } from "./files.ts";
+import { ENTRIES, loadEntry, SHARED } from "./harness.ts";
 import { incrementalUpdate } from "./incremental.ts";
 import { positionTable } from "./position-table.ts";
 import { bundleFile, cacheFile, PROGRAMS, type Program } from "./run.ts";
@@ -21,12 +24,15 @@ import { bundleFile, cacheFile, PROGRAMS, type Program } from "./run.ts";
 const ROOT = join(import.meta.dirname, "..", "..", "..");
 /** The folder of the innermost package in a path, and that package's name. */
 const PACKAGE = /^.*node_modules\/((?:@[^/]+\/)?[^/]+)/;
+/** An `import()` of a name that is known only at run time, such as a plugin's. */
+const COMPUTED_IMPORT = /(?<=await )import\((?!")/g;
+const ZOD_LOCALES = "zod/v4/locales";
 const NOTICE = /^(licen[cs]e|notice)/i;
 /** Files that affect every bundle. */
 const COMMON_INPUTS = [
   ...LOCK_FILES,
   "tsconfig.json",
-  ...["build-main", "code-cache", "position-table", "run"].map((name) => `src/bundle/${name}.ts`),
+  ...["build-main", "code-cache", "harness", "position-table", "run"].map((name) => `src/bundle/${name}.ts`),
 ];
 
 /**
@@ -75,8 +81,12 @@ const AS_SCRIPT: Plugin = {
       if (kind !== "dynamic-import" || !UNBUNDLED[relative(ROOT, importer)]?.test(path)) return null;
       return { path: locate(join(resolveDir, path))[0] as string, namespace: "on-demand" };
     });
-    // zod exports its messages in dozens of languages. It imports the English ones directly.
-    plugin.onLoad({ filter: /node_modules\/zod\/v4\/locales\/index\.js$/ }, () => ({ contents: "export {};" }));
+    // zod exports its messages in dozens of languages, which load when they are called. It imports English directly.
+    plugin.onLoad({ filter: /node_modules\/zod\/v4\/locales\/index\.js$/ }, async () => ({
+      contents: Object.keys(await import(ZOD_LOCALES))
+        .map((name) => `export const ${name} = () => require("${ZOD_LOCALES}").${name}();`)
+        .join("\n"),
+    }));
     // A package that is imported on demand stays outside. `import()` resolves to what a module's `then` yields.
     plugin.onLoad({ filter: /./, namespace: "on-demand" }, ({ path }) => ({
       contents: `export const then = (...ends) => bundleHost.import(${JSON.stringify(path)}).then(...ends);`,
@@ -87,12 +97,47 @@ const AS_SCRIPT: Plugin = {
     }));
     plugin.onLoad({ filter: /\.ts$|node_modules\/lmdb\/[^/]+\.js$/ }, ({ path }) => {
       const text = readFileSync(path, "utf8");
-      if (!text.includes("import.meta")) return null;
-      const contents = text.replaceAll("import.meta", `bundleHost.meta(...${JSON.stringify(locate(path))})`);
-      return { contents, loader: path.endsWith(".ts") ? "ts" : "js" };
+      const contents = text
+        .replaceAll("import.meta", `bundleHost.meta(...${JSON.stringify(locate(path))})`)
+        .replace(COMPUTED_IMPORT, "bundleHost.import(");
+      return contents === text ? null : { contents, loader: path.endsWith(".ts") ? "ts" : "js" };
     });
   },
 };
+
+/** Leaves the `SHARED` modules out. Constants hold their exports, which are then as fast to use as bundled ones. */
+const WITHOUT_SHARED: Plugin = {
+  name: "without-shared",
+  setup(plugin) {
+    plugin.onLoad({ filter: /\.ts$/ }, ({ path }) => {
+      const name = relative(join(ROOT, "src"), path);
+      const module = SHARED[name];
+      return module ? { contents: reexport(module, `bundleHost.shared[${JSON.stringify(name)}]`) } : null;
+    });
+  },
+};
+
+/** A statement that exports each name of `module` from the value of `expression`. */
+function reexport(module: object, expression: string): string {
+  return `export const { ${Object.keys(module).join(", ")} } = ${expression};\n`;
+}
+
+/** The source of a bundle's entry module. It is relative to src. */
+function entrySource(program: Program): string {
+  const prelude = `"./bundle/prelude.ts"`;
+  if (program !== "faultline")
+    return `import ${prelude}; import * as entry from "./${program}/entry.ts"; bundleHost.exports = entry;`;
+  const loaders = Object.entries(ENTRIES).map(
+    ([name, path]) => `${name}() { ${name === "library" ? "" : `require(${prelude});`} return require("./${path}"); }`,
+  );
+  return `bundleHost.exports = { ${loaders.join(", ")} };`;
+}
+
+/** The names come from src/index.ts, whose declarations stay in place. */
+function writeIndex(): void {
+  const exports = reexport(loadEntry("library"), `loadEntry("library")`);
+  replaceFile(join(ROOT, "dist/src/index.js"), `import { loadEntry } from "./bundle/harness.js";\n${exports}`);
+}
 
 /** The arguments of `Host.meta` for a file: where its unbundled form is at run time. */
 function locate(path: string): readonly string[] {
@@ -104,12 +149,8 @@ function locate(path: string): readonly string[] {
 /** Returns the bundle's inputs, relative to the package's root. Rejects after esbuild has printed its errors. */
 async function writeBundle(program: Program): Promise<readonly string[]> {
   const file = bundleFile(program);
-  const entry = program === "faultline" ? "./commands/program.ts" : `./${program}/entry.ts`;
   const { outputFiles, metafile, warnings } = await build({
-    stdin: {
-      contents: `import "./bundle/prelude.ts"; import * as entry from "${entry}"; bundleHost.exports = entry;`,
-      resolveDir: join(ROOT, "src"),
-    },
+    stdin: { contents: entrySource(program), resolveDir: join(ROOT, "src") },
     absWorkingDir: ROOT,
     outfile: file,
     bundle: true,
@@ -119,8 +160,8 @@ async function writeBundle(program: Program): Promise<readonly string[]> {
     banner: { js: `(function (require, bundleHost) { "use strict";` },
     footer: { js: "})" },
     // The first package looks for its native addon beside itself. The server needs yaml only for a configuration file.
-    external: ["@node-rs/crc32", ...(program === "faultline" ? [] : ["yaml"])],
-    plugins: [AS_SCRIPT],
+    external: ["@node-rs/crc32", ...(program === "faultline" ? [ZOD_LOCALES] : ["yaml"])],
+    plugins: program === "faultline" ? [WITHOUT_SHARED, AS_SCRIPT] : [AS_SCRIPT],
     sourcemap: "external",
     sourcesContent: false,
     legalComments: "none",
@@ -205,7 +246,8 @@ const updateProgram = (program: Program): Promise<void> =>
 if (process.argv.includes("--servers")) await Promise.all([updateProgram("etcd"), updateProgram("mutants")]);
 else
   await Promise.all([
-    ...PROGRAMS.map(updateProgram),
+    ...PROGRAMS.filter((program) => program !== "faultline").map(updateProgram),
+    updateProgram("faultline").then(writeIndex),
     update("testcontainers", [TESTCONTAINERS_FILE], writeTestcontainers),
     update("vega", [VEGA_FILE], writeVega),
   ]);

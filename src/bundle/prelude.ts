@@ -1,7 +1,4 @@
-/** The first module of every bundle. */
+/** The first module that a program runs from its bundle. The library, which changes no global, omits it. */
 import { mapStackTraces } from "../env/node/source-positions.ts";
 
-/** The `Host` of run.ts. */
-declare const bundleHost: { readonly file: string };
-
-mapStackTraces(bundleHost.file);
+mapStackTraces();

@@ -15,10 +15,12 @@ export type Program = (typeof PROGRAMS)[number];
 export const CHECKSUM_BYTES = 4;
 const WRITABLE_BY_OTHERS = 0o022;
 
+/** The exports of compiled modules that a bundle uses in place of its own copies, by their paths in src. */
+export type SharedModules = Readonly<Record<string, object>>;
+
 /** What a bundle gets in place of the facilities of an ES module. */
 interface Host {
-  /** The bundle's path. */
-  readonly file: string;
+  readonly shared: SharedModules;
   /** The `import.meta` of the bundled file at `path`, which is relative to this folder or, if given, to a package. */
   meta(path: string, packageName?: string): Pick<ImportMeta, "url" | "filename" | "dirname">;
   import(name: string): Promise<unknown>;
@@ -44,11 +46,16 @@ export function checksumOf(source: Uint8Array, cachedData: Uint8Array): number {
 }
 
 /** Returns the exports of the program's entry module. */
-export function runBundle(program: Program): unknown {
+export function runBundle(program: Program, shared: SharedModules = {}): unknown {
+  return runCompiled(compileBundle(bundleFile(program)), shared);
+}
+
+/** Runs the script of a bundle, and returns the exports of its entry module. */
+export function runCompiled(script: Script, shared: SharedModules): unknown {
   const { createRequire } = process.getBuiltinModule("node:module");
   const require = createRequire(import.meta.url);
   const host: Host = {
-    file: bundleFile(program),
+    shared,
     meta(path, packageName) {
       const { dirname, join } = process.getBuiltinModule("node:path");
       const filename = join(packageName === undefined ? import.meta.dirname : packageFolder(packageName), path);
@@ -62,7 +69,7 @@ export function runBundle(program: Program): unknown {
     if (folder === undefined) throw new Error(`Cannot find package '${name}'`);
     return fs.realpathSync.native(`${folder}/${name}`);
   };
-  compileBundle(host.file).runInThisContext()(require, host);
+  script.runInThisContext()(require, host);
   return host.exports;
 }
 

@@ -21,6 +21,8 @@ const SOURCE = /^(?!.*\/\.).*(?<!\.d)\.ts$/;
 const COMPILED = /^dist\/(.*)(?<!\.bundle)\.(?:js|js\.map|d\.ts)$/;
 /** The sources that go into dist as they are. */
 const COPIED = /^(?!.*\/\.).*(\.go|\/go\.mod)$|^(dist\/)?src\/\.npmignore$/;
+/** The bundler writes this file after the compiler has, so its time says nothing about an edit. */
+const REPLACED = "src/index.ts";
 /** The commit changes without the sources, so every build writes it anew. */
 const STAMP = "dist/src/commit.txt";
 
@@ -42,7 +44,7 @@ export function updateStage(root: string, stage: Stage): void {
 function compile(root: string, stage: Stage): void {
   const caches = stage.compilerCaches.map((cache) => join(root, cache));
   const outputs = filesUnder(root, stage.folder)
-    .filter((file) => SOURCE.test(file))
+    .filter((file) => SOURCE.test(file) && file !== REPLACED)
     .map((source) => join(root, "dist", source.replace(/\.ts$/, ".js")));
   // A new source has no output yet, so a missing one counts only after the compiler has had its turn.
   const isIncremental = areAsRecorded(outputs.filter(existsSync), caches);

@@ -1,6 +1,8 @@
 /** Parses client endpoints. */
+
 import { parseUnixUrl } from "../base/unix-url.ts";
 import type { StreamAddress } from "../env/streams.ts";
+import { EndpointError } from "./errors.ts";
 
 /** The client address of a member, or of a load balancer in front of several. */
 export interface Endpoint {
@@ -23,10 +25,6 @@ export interface EndpointHealth {
   readonly state: "unknown" | "healthy" | "degraded" | "unreachable";
   /** Why it is degraded or unreachable; otherwise empty. */
   readonly reason: string;
-}
-
-export class EndpointError extends Error {
-  override readonly name = "EndpointError";
 }
 
 const DEFAULT_PORT = 2379;

@@ -1,5 +1,47 @@
-/** What an error of a call says about the request and about the member: was it applied, and may it be sent again? */
+/**
+ * The raw client's errors, and what an error of a call says about the request and about the member: was it applied, and
+ * may it be sent again?
+ */
 import { GrpcError, StatusCode, StreamResetError } from "../grpc/status.ts";
+import type { WatchResponse } from "../proto/gen/etcdserverpb.ts";
+
+export class EndpointError extends Error {
+  override readonly name = "EndpointError";
+}
+
+export class WatchError extends Error {
+  override readonly name = "WatchError";
+  /** Nonzero if the watch fell behind a compaction: the oldest revision that can still be watched. */
+  readonly compactRevision: number;
+  /** Whether the store has gone back to before a revision that the watch has seen, as after a restore from a backup. */
+  readonly restored: boolean;
+  /** The server's cancel response, if the server ended the watch. */
+  readonly response: WatchResponse | null;
+
+  constructor(message: string, response: WatchResponse | null = null, restored = false) {
+    super(message);
+    this.restored = restored;
+    this.response = response;
+    this.compactRevision = response?.compactRevision ?? 0;
+  }
+}
+
+/** The reason why a lease is no longer kept alive. */
+export class LeaseLost extends Error {
+  override readonly name = "LeaseLost";
+  /**
+   * - `gone`: the server does not know the lease; it expired or was revoked.
+   * - `late`: no keepalive was acknowledged within the TTL.
+   * - `refused`: the server rejects the keepalives of this client, or of this lease for lack of permission.
+   * - `closed`: the client was closed.
+   */
+  readonly kind: "gone" | "late" | "refused" | "closed";
+
+  constructor(kind: LeaseLost["kind"], message: string) {
+    super(message);
+    this.kind = kind;
+  }
+}
 
 /** A read is always safe to retry; a write only if it definitely was not applied. */
 export type Effect = "read" | "write";

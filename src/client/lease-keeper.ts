@@ -7,10 +7,12 @@
  * keeper finds it by bisection: it halves the number of keepalives in flight until a single one is denied. Then the
  * number grows again with each response, so that the other leases are not renewed one round trip after another.
  */
+
 import type { Clock, Timer } from "../env/clock.ts";
 import { type GrpcError, StatusCode } from "../grpc/status.ts";
 import { LeaseKeepAliveRequest, type LeaseKeepAliveResponse } from "../proto/gen/etcdserverpb.ts";
 import { isolated } from "./callbacks.ts";
+import { LeaseLost } from "./errors.ts";
 
 /** A LeaseKeepAlive stream to one member. */
 export interface KeepAliveStream {
@@ -32,23 +34,6 @@ export interface LeaseHandler {
   renewed?(response: LeaseKeepAliveResponse, validForMs: number): void;
   /** Called at most once, and not after `stop`. From then on, assume that the lease has expired. */
   lost(reason: LeaseLost): void;
-}
-
-/** The reason why a lease is no longer kept alive. */
-export class LeaseLost extends Error {
-  override readonly name = "LeaseLost";
-  /**
-   * - `gone`: the server does not know the lease; it expired or was revoked.
-   * - `late`: no keepalive was acknowledged within the TTL.
-   * - `refused`: the server rejects the keepalives of this client, or of this lease for lack of permission.
-   * - `closed`: the client was closed.
-   */
-  readonly kind: "gone" | "late" | "refused" | "closed";
-
-  constructor(kind: LeaseLost["kind"], message: string) {
-    super(message);
-    this.kind = kind;
-  }
 }
 
 export interface Keeping {

@@ -25,12 +25,13 @@ export type { AcquireOptions, RegisterOptions, Session, SessionOptions } from ".
 export type { Transaction, TransactOptions } from "./app/transaction.ts";
 export type { Watcher, WatchOptions } from "./app/watcher.ts";
 export type { Credentials } from "./credentials.ts";
-export { EndpointError, type EndpointHealth } from "./endpoints.ts";
+export type { EndpointHealth } from "./endpoints.ts";
+export { EndpointError, LeaseLost, WatchError } from "./errors.ts";
 export type { InterceptedCall, Interceptor } from "./interceptor.ts";
-export { type LeaseHandler, LeaseLost } from "./lease-keeper.ts";
+export type { LeaseHandler } from "./lease-keeper.ts";
 export type { Bytes } from "./request.ts";
 export type { CallOptions } from "./retry.ts";
-export { WatchError, type WatchHandler } from "./watch.ts";
+export type { WatchHandler } from "./watch.ts";
 
 /** TLS settings. Each is PEM text, not a file name. */
 export interface ClientTls {

@@ -1,4 +1,5 @@
 /** `client.watch`: watches that resume transparently after a lost connection. */
+
 import { messageOf } from "../base/error-message.ts";
 import type { Prng } from "../base/prng.ts";
 import type { Clock, Timer } from "../env/clock.ts";
@@ -9,7 +10,7 @@ import type { Event } from "../proto/gen/mvccpb.ts";
 import { Watch } from "../proto/gen/rpc.ts";
 import type { Balancer } from "./balancer.ts";
 import { isolated, rethrowLater } from "./callbacks.ts";
-import { isOverflow, isTransient } from "./errors.ts";
+import { isOverflow, isTransient, WatchError } from "./errors.ts";
 import type { Login } from "./login.ts";
 import { type Input, toMessage } from "./request.ts";
 import { RestoreCheck, type RestoreCheckOptions } from "./restore-check.ts";
@@ -46,23 +47,6 @@ export interface WatchHandler {
   mayBeRestored?(): void;
   /** The last callback, called exactly once. `error` is null after `cancel` or `close`. */
   closed(error: WatchError | null): void;
-}
-
-export class WatchError extends Error {
-  override readonly name = "WatchError";
-  /** Nonzero if the watch fell behind a compaction: the oldest revision that can still be watched. */
-  readonly compactRevision: number;
-  /** Whether the store has gone back to before a revision that the watch has seen, as after a restore from a backup. */
-  readonly restored: boolean;
-  /** The server's cancel response, if the server ended the watch. */
-  readonly response: WatchResponse | null;
-
-  constructor(message: string, response: WatchResponse | null = null, restored = false) {
-    super(message);
-    this.restored = restored;
-    this.response = response;
-    this.compactRevision = response?.compactRevision ?? 0;
-  }
 }
 
 export interface Watching {

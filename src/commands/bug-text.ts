@@ -22,6 +22,6 @@ export function bugText(error: unknown, argv: readonly string[]): string {
 }
 
 /** Whether the command line names a plugin, or allows those that a plan names. */
-export function allowsPlugins(argv: readonly string[]): boolean {
+function allowsPlugins(argv: readonly string[]): boolean {
   return argv.some((argument) => /^--(plugin(=|$)|trust$)/.test(argument));
 }

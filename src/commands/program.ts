@@ -193,7 +193,7 @@ function manualHelp(): string {
   return `\nManual:\n  ${existsSync(index) ? printable(index) : elsewhere}`;
 }
 
-/** Returns the `redact` that knows this program's secrets. The bundle and the compiled modules each have their own. */
+/** Returns the `redact` that knows this program's secrets, for main.ts, which is outside the bundle. */
 export async function loadRedact(): Promise<(text: string) => string> {
   return (await import("../harness/secrets/known.ts")).redact;
 }

@@ -1,6 +1,6 @@
 /** The `lease` commands: grant, revoke, timetolive, list and keep-alive. */
 import { Command } from "commander";
-import type { LeaseLost } from "../client/lease-keeper.ts";
+import type { LeaseLost } from "../client/errors.ts";
 import { GrpcError } from "../grpc/status.ts";
 import {
   LeaseGrantResponse,

@@ -1,6 +1,7 @@
 /** A watch for a consumer that may be slower than the events arrive, with a limit on the memory that they take. */
 import { Queue } from "../base/queue.ts";
-import type { WatchClient, WatchError, Watching } from "../client/watch.ts";
+import type { WatchError } from "../client/errors.ts";
+import type { WatchClient, Watching } from "../client/watch.ts";
 import type { WatchCreateRequest, WatchResponse } from "../proto/gen/etcdserverpb.ts";
 import type { KeyValue } from "../proto/gen/mvccpb.ts";
 

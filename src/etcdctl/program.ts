@@ -1,6 +1,6 @@
 /** Assembles the etcdctl command tree, runs the selected command, and turns errors into messages and exit codes. */
 import { Command } from "commander";
-import { EndpointError } from "../client/endpoints.ts";
+import { EndpointError } from "../client/errors.ts";
 import { GrpcError } from "../grpc/status.ts";
 import { authGroup } from "./auth.ts";
 import { checkGroup } from "./check.ts";

@@ -2,7 +2,7 @@
 
 import { Command } from "commander";
 import type { EtcdClient } from "../client/client.ts";
-import { WatchError } from "../client/watch.ts";
+import { WatchError } from "../client/errors.ts";
 import { ResponseHeader, WatchCreateRequest, WatchResponse } from "../proto/gen/etcdserverpb.ts";
 import { Event, EventType } from "../proto/gen/mvccpb.ts";
 import { optionValues, parseWords } from "./command-line.ts";

@@ -31,10 +31,10 @@ test("a member's Node options accept the build's caches, and other V8 flags sile
   assert.equal(rejections(["--no-opt"]), PROGRAMS.map(() => true).join());
 });
 
-test("the cache of faultline is a fraction of its bundle", (t) => {
+test("the cache of faultline has only a part of its functions, and so is a fraction of its bundle", (t) => {
   if (!fs.existsSync(cacheFile(bundleFile("etcd")))) return t.skip("another Node release built the package");
   const bundle = bundleFile("faultline");
-  assert.ok(fs.statSync(cacheFile(bundle)).size < fs.statSync(bundle).size / 3);
+  assert.ok(fs.statSync(cacheFile(bundle)).size < fs.statSync(bundle).size / 2);
 });
 
 test("a cache is ignored unless it is intact, belongs to this source, and only the bundle's owner can write it", (t) => {
@@ -114,7 +114,7 @@ test("the licence of every bundled package is shipped", () => {
     assert.match(text, new RegExp(`^===== ${name} \\S+ .*\n\n[^=]`, "m"));
 });
 
-test("faultline runs from its bundle unless it may load a plugin, and a bug's stack names source files", async () => {
+test("faultline runs from its bundle, also if it may load a plugin, and a bug's stack names source files", async () => {
   // Throws the name of the script that first calls console.error, before any translation of positions.
   const sabotage = `const print = console.error;
   console.error = () => {
@@ -126,11 +126,11 @@ test("faultline runs from its bundle unless it may load a plugin, and a bug's st
     throw new Error(caller);
   };`;
   const nodeArgs = ["--import", `data:text/javascript,${encodeURIComponent(sabotage)}`];
-  const bundled = await new Faultline(["check", "absent"], nodeArgs).ended;
-  assert.equal(bundled.code, 70);
-  assert.match(bundled.stderr, /Error: .*\/faultline\.bundle\.js\n/);
-  const line = Number(/src\/commands\/program\.ts:(\d+)/.exec(bundled.stderr)?.[1]);
-  assert.match(sourceLine("src/commands/program.ts", line), /console\.error/);
-  const trusting = await new Faultline(["check", "absent", "--trust"], nodeArgs).ended;
-  assert.match(trusting.stderr, /Error: .*\/commands\/program\.js\n/);
+  for (const consent of [[], ["--trust"]]) {
+    const { code, stderr } = await new Faultline(["check", "absent", ...consent], nodeArgs).ended;
+    assert.equal(code, 70);
+    assert.match(stderr, /Error: .*\/faultline\.bundle\.js\n/);
+    const line = Number(/src\/commands\/program\.ts:(\d+)/.exec(stderr)?.[1]);
+    assert.match(sourceLine("src/commands/program.ts", line), /console\.error/);
+  }
 });

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { Prng } from "../../src/base/prng.ts";
 import { Etcd } from "../../src/client/app/etcd.ts";
 import type { ClientOptions } from "../../src/client/client.ts";
-import type { WatchError } from "../../src/client/watch.ts";
+import type { WatchError } from "../../src/client/errors.ts";
 import { SILENT } from "../../src/env/trace.ts";
 import { GrpcServer, type ServerStream } from "../../src/grpc/server.ts";
 import { GrpcError, StatusCode } from "../../src/grpc/status.ts";

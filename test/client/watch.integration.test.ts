@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { EtcdClient } from "../../src/client/client.ts";
-import type { WatchError, WatchHandler, Watching } from "../../src/client/watch.ts";
+import type { WatchError } from "../../src/client/errors.ts";
+import type { WatchHandler, Watching } from "../../src/client/watch.ts";
 import type { GrpcServer, ServerStream } from "../../src/grpc/server.ts";
 import { GrpcError, StatusCode } from "../../src/grpc/status.ts";
 import {

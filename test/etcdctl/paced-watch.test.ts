@@ -1,7 +1,8 @@
 /** A watch whose consumer falls behind holds a limited backlog, and neither loses nor repeats an event. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type WatchClient, WatchError } from "../../src/client/watch.ts";
+import { WatchError } from "../../src/client/errors.ts";
+import type { WatchClient } from "../../src/client/watch.ts";
 import { BACKLOG_MAX_BYTES, pacedWatch } from "../../src/etcdctl/paced-watch.ts";
 import { WatchCreateRequest, WatchResponse } from "../../src/proto/gen/etcdserverpb.ts";
 import { Event, KeyValue } from "../../src/proto/gen/mvccpb.ts";

@@ -8,7 +8,7 @@
  * the same reason, `source` and `sourceLine` are XORed with those of the line's previous row, which they mostly equal.
  */
 import { readFileSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { dirname, join } from "node:path";
 
 /** Lines and columns count from 0. */
 export interface Position {
@@ -67,14 +67,11 @@ interface Table {
 
 /** The table of each bundle that was asked for; null if it is unreadable. */
 const tables = new Map<string, Table | null>();
-/** The path of the running bundle. V8 names the path at which its code cache was built, even if it has moved since. */
-let ownBundle = "";
 
 /** Returns `position` itself if it is not in a bundle, or in code that the bundler generated. Never throws. */
 export function sourcePosition(position: Position): Position {
-  const { line, column } = position;
-  if (!position.file.endsWith(BUNDLE_SUFFIX)) return position;
-  const file = basename(position.file) === basename(ownBundle) ? ownBundle : position.file;
+  const { file, line, column } = position;
+  if (!file.endsWith(BUNDLE_SUFFIX)) return position;
   if (!tables.has(file)) tables.set(file, readTable(file));
   const table = tables.get(file);
   if (!table || line < 0 || line >= table.lines) return position;
@@ -133,9 +130,8 @@ export function positionOfCall(site: NodeJS.CallSite): Position {
   return sourcePosition({ file: site.getFileName() ?? "", line, column });
 }
 
-/** Makes all stack traces of this process name source files instead of the running `bundle`. */
-export function mapStackTraces(bundle: string): void {
-  ownBundle = bundle;
+/** Makes all stack traces of this process name source files instead of bundles. */
+export function mapStackTraces(): void {
   const format = Error.prepareStackTrace;
   Error.prepareStackTrace = (error, sites) => {
     let stack = String(format?.(error, sites) ?? [error, ...sites].join("\n    at "));

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
 import type { EtcdClient } from "../../../src/client/client.ts";
 import type { Password } from "../../../src/client/credentials.ts";
-import type { WatchError } from "../../../src/client/watch.ts";
+import type { WatchError } from "../../../src/client/errors.ts";
 import { JwtTokens } from "../../../src/etcd/auth/jwt/tokens.ts";
 import { clientOf } from "../../client/member.ts";
 import { etcdctl } from "../../etcdctl/world.ts";

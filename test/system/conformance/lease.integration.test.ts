@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { type TestContext, test } from "node:test";
 import type { EtcdClient } from "../../../src/client/client.ts";
-import type { LeaseLost } from "../../../src/client/lease-keeper.ts";
+import type { LeaseLost } from "../../../src/client/errors.ts";
 import { GrpcError } from "../../../src/grpc/status.ts";
 import type { Event } from "../../../src/proto/gen/mvccpb.ts";
 import { clientOf } from "../../client/member.ts";

@@ -93,15 +93,12 @@ test("every link, anchor and picture of the package's pages resolves in it", () 
   assert.deepEqual(brokenLinksIn(pages, root), []);
 });
 
-test("the help names the installed manual and the exit codes, with and without the bundle", () => {
+test("the help names the installed manual and the exit codes", () => {
   const manual = realpathSync(join(project, "node_modules/faultline/docs/README.md"));
-  // A command line with --trust runs the compiled modules.
-  for (const args of ["--help", "--help --trust"]) {
-    const help = faultline(0, args);
-    assert.ok(help.endsWith(`\nManual:\n  ${manual}\n`), help);
-    for (const code of [...Object.values(EXIT), ...Object.values(SIGNAL_EXITS)])
-      assert.match(help.slice(help.indexOf("\nExit codes:\n")), new RegExp(`^  (\\d+, )*${code}\\b`, "m"));
-  }
+  const help = faultline(0, "--help");
+  assert.ok(help.endsWith(`\nManual:\n  ${manual}\n`), help);
+  for (const code of [...Object.values(EXIT), ...Object.values(SIGNAL_EXITS)])
+    assert.match(help.slice(help.indexOf("\nExit codes:\n")), new RegExp(`^  (\\d+, )*${code}\\b`, "m"));
 });
 
 test("the help names no path in an installation without the manual, such as faultline's image", (t) => {

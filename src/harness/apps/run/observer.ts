@@ -3,7 +3,7 @@
 import type { Prng } from "../../../base/prng.ts";
 import { Etcd } from "../../../client/app/etcd.ts";
 import type { EtcdClient } from "../../../client/client.ts";
-import { WatchError } from "../../../client/watch.ts";
+import { WatchError } from "../../../client/errors.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import { clientOptionsOf } from "../../cluster/client.ts";

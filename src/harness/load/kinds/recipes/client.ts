@@ -9,7 +9,7 @@ import type { Keyspace } from "../../../../client/app/keyspace.ts";
 import type { Held, Lock } from "../../../../client/app/lock.ts";
 import type { Service } from "../../../../client/app/services.ts";
 import type { Session } from "../../../../client/app/session.ts";
-import { LeaseLost } from "../../../../client/lease-keeper.ts";
+import { LeaseLost } from "../../../../client/errors.ts";
 import { GrpcError } from "../../../../grpc/status.ts";
 import { canFailOver, RECIPES_ENTRY, type RecipeEntry } from "../../../model/recipes.ts";
 import { accountedBy } from "../../account/channel.ts";
