@@ -4,6 +4,7 @@
 // biome-ignore-all lint/performance/noBarrelFile: this is the public API; no file in src imports it.
 
 export { z } from "zod";
+export type { Duration } from "./base/duration.ts";
 export type { CheckKind, CheckReport } from "./harness/checks/kind.ts";
 export type { LaunchedCluster } from "./harness/cluster/cluster.ts";
 export { clientProxy, peerProxy } from "./harness/cluster/proxies.ts";
@@ -28,13 +29,14 @@ export { etcdFlags } from "./harness/targets/command-line.ts";
 export type { MemberSettings, ServerBuild, TargetKind } from "./harness/targets/target.ts";
 export {
   type FaultHandle,
-  type FaultRequest,
   type LaunchOptions,
   launchCluster,
   type TestClient,
   type TestCluster,
   type TestMember,
 } from "./library/cluster.ts";
+export type { FaultInput, PhaseInput, PlanInput, TopologyInput } from "./library/plan-input.ts";
+export type { FaultRequest } from "./library/plan-types.ts";
 export {
   type CheckOptions,
   check,

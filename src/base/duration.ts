@@ -1,5 +1,11 @@
 /** Parses the durations in flags and plans. */
-const UNIT_MS: Readonly<Record<string, number>> = {
+
+/** A time with its unit, such as "500ms", "1.5s" or "1m30s". */
+export type Duration = "0" | `${LargerParts}${number}${Unit}`;
+type LargerParts = "" | `${number}${"h" | "m" | "s"}` | `${number}h${number}m`;
+type Unit = "ns" | "us" | "µs" | "μs" | "ms" | "s" | "m" | "h";
+
+const UNIT_MS: Readonly<Record<Unit, number>> = {
   ns: 1e-6,
   us: 1e-3,
   µs: 1e-3,
@@ -24,7 +30,7 @@ export function parseDurationMs(text: string): number | null {
     PART.lastIndex = end;
     const part = PART.exec(text);
     if (part === null) return null;
-    ms += Number(part[1]) * (UNIT_MS[part[2] as string] as number);
+    ms += Number(part[1]) * UNIT_MS[part[2] as Unit];
     end = PART.lastIndex;
   }
   return end > 0 && Number.isFinite(ms) ? ms : null;

@@ -33,26 +33,32 @@ import {
   registryOf,
   validateOptions,
 } from "./options.ts";
+import type {
+  CheckedFault,
+  CheckedFaults,
+  CheckedTopology,
+  FaultRequest,
+  HasPlugins,
+  TopologyRequest,
+  WithKeys,
+} from "./plan-types.ts";
 import type { RunResult } from "./run.ts";
 import { guardSignals } from "./signals.ts";
 
-/**
- * One fault as a plan writes it, without a phase: `{ partition: { isolate: "leader" } }`. `duration` (default: 10s)
- * only paces faults with several steps; a fault stays until it is healed.
- */
-export type FaultRequest = Readonly<Record<string, unknown>>;
-
-export interface LaunchOptions extends ClusterSettings, OutputOptions, PluginOptions {
+export interface LaunchOptions<Topology = TopologyRequest, Faults = readonly FaultRequest<true>[]>
+  extends ClusterSettings,
+    OutputOptions,
+    PluginOptions {
   /** More flags for every member, without their dashes: `{ "snapshot-count": 100 }`. */
   readonly flags?: PlanFlags | undefined;
   /** Serves the clients over TLS, and with "mutual" requires their certificate. Default: false. */
   readonly clientTls?: boolean | "mutual" | undefined;
   /** Sites and their round-trip times, as a plan writes them: `{ sites: ["east", "west"], rtt: "40ms" }`. */
-  readonly topology?: Readonly<Record<string, unknown>> | undefined;
+  readonly topology?: Topology | undefined;
   /**
    * Faults that affect how members are started (such as `quota`, `disk` and `grow`) must be listed here to be injected.
    */
-  readonly prepareFor?: readonly FaultRequest[] | undefined;
+  readonly prepareFor?: Faults | undefined;
   /** The number of `clients`, each with endpoints of its own, from 1 to 7. Default: none, or 1 with `report`. */
   readonly clients?: number | undefined;
   /** Keeps `folder` as a run folder, with a report of the faults, the leaders and the members. Default: false. */
@@ -86,7 +92,8 @@ export interface FaultHandle {
   heal(): Promise<{ readonly unverified: string | null }>;
 }
 
-export interface TestCluster extends AsyncDisposable {
+/** A running cluster. `TestCluster<true>` was launched with `plugins`, so `inject` also takes their faults. */
+export interface TestCluster<WithPlugins extends boolean = false> extends AsyncDisposable {
   /** The current members: n1, n2, … */
   readonly members: readonly TestMember[];
   /** The client URLs of all current members. */
@@ -103,10 +110,11 @@ export interface TestCluster extends AsyncDisposable {
   /** The leader's name, waiting up to 5 s for an election. Rejects with `RunError` if there is none. */
   leader(): Promise<string>;
   /**
-   * Injects any fault but `reconfigure`, `restore` and an upgrade by replacement. Rejects with `PlanError` if it is
-   * invalid, or `RunError` if it fails.
+   * Injects any fault but `reconfigure`, `restore` and an upgrade by replacement. It stays until it is healed, so its
+   * `duration` (default: 10s) only paces its steps. Rejects with `PlanError` if it is invalid, or `RunError` if it
+   * fails.
    */
-  inject(fault: FaultRequest): Promise<FaultHandle>;
+  inject<const Fault>(fault: CheckedFault<Fault, WithPlugins>): Promise<FaultHandle>;
   /** Cuts "leader", "follower" or a named member off from its peers. Its clients still reach it. */
   partition(member: string): Promise<FaultHandle>;
   /** Compacts the history up to the current revision, once. Rejects with `RunError` if that fails. */
@@ -139,6 +147,9 @@ const LAUNCH_FIELDS: z.ZodRawShape = {
  * Launches a cluster, and resolves when every member serves. The caller must `stop` it, or the members are killed when
  * the program ends. Rejects with `PlanError` for invalid options, and with `RunError` if it cannot be launched.
  */
+export function launchCluster<const Topology, const Faults, Keys extends PropertyKey = never>(
+  options?: WithKeys<Keys, LaunchOptions<CheckedTopology<Topology>, CheckedFaults<Faults, HasPlugins<Keys>>>>,
+): Promise<TestCluster<HasPlugins<Keys>>>;
 export async function launchCluster(options: LaunchOptions = {}): Promise<TestCluster> {
   validateOptions("launchCluster", options, LAUNCH_FIELDS);
   const {
@@ -157,7 +168,7 @@ export async function launchCluster(options: LaunchOptions = {}): Promise<TestCl
   const { clients = options.report === true ? 1 : 0 } = options;
   const apps = clients === 0 ? {} : { apps: [{ name: CLIENT, count: clients }] };
   const registry = await registryOf(options);
-  const planWith = (caller: string, faults: readonly FaultRequest[]): Promise<LoadedPlan> =>
+  const planWith = (caller: string, faults: readonly object[]): Promise<LoadedPlan> =>
     loadPlanText(
       clusterPlanText({ target, members, runtime, proxy, seed, flags, clientTls, topology, ...apps }, faults),
       caller,
@@ -182,7 +193,7 @@ export async function launchCluster(options: LaunchOptions = {}): Promise<TestCl
     },
   );
   let injections = 0;
-  const plan = async (fault: FaultRequest): Promise<PlannedFault> => {
+  const plan = async (fault: object): Promise<PlannedFault> => {
     const extended = await planWith("inject", [...prepareFor, fault]);
     const planned = extended.plan.faults.at(-1) as PlannedFault;
     const { kind } = planned.fault;
@@ -211,7 +222,7 @@ function tlsOf({ keys }: HeldCluster["session"]["cluster"]): Pick<TestCluster, "
 
 function testCluster(
   { session, stop: stopCluster }: HeldCluster,
-  plan: (fault: FaultRequest) => Promise<PlannedFault>,
+  plan: (fault: object) => Promise<PlannedFault>,
   clients: number,
 ): TestCluster {
   const { cluster, apps, folder } = session;
@@ -247,7 +258,7 @@ function testCluster(
       return leader.member;
     },
     async inject(request) {
-      const planned = await plan(request);
+      const planned = await plan(request as object);
       const { members, description, heal } = await session.inject(planned);
       const handle: FaultHandle = {
         members,

@@ -31,10 +31,12 @@ import {
   type TrustOptions,
   validateOptions,
 } from "./options.ts";
+import type { PlanInput } from "./plan-input.ts";
+import type { CheckedPlan, HasPlugins, WithKeys } from "./plan-types.ts";
 import { guardSignals } from "./signals.ts";
 
 /** A plan file, a run folder, the name of a shipped plan, or an object with the keys of a plan file. */
-export type PlanSource = string | Readonly<Record<string, unknown>>;
+export type PlanSource = string | PlanInput | Readonly<Record<string, unknown>>;
 
 export interface LoadPlanOptions extends ClusterSettings, TrustOptions {
   /** Any settings of the plan by their paths, as for `--set`: `{ "flags.election-timeout": 500 }`. */
@@ -134,6 +136,10 @@ const RUN_FIELDS: z.ZodRawShape = {
 const loadedPlans = new WeakSet<object>();
 
 /** Reads and validates a plan without starting anything. Rejects with `PlanError`, which has a line for each error. */
+export function loadPlan<const Source, Keys extends PropertyKey = never>(
+  source: CheckedPlan<Source, HasPlugins<Keys>>,
+  options?: WithKeys<Keys, LoadPlanOptions>,
+): Promise<LoadedPlan>;
 export async function loadPlan(source: PlanSource, options: LoadPlanOptions = {}): Promise<LoadedPlan> {
   validateOptions("loadPlan", options, PLAN_FIELDS);
   const loaded = await load(source, options);
@@ -146,6 +152,10 @@ export async function loadPlan(source: PlanSource, options: LoadPlanOptions = {}
  * for every outcome, so test `status`. Rejects with `PlanError` for invalid input, and with `RunError` if the run
  * cannot start or cannot be written. Options cannot override the settings of a plan from `loadPlan`.
  */
+export function run<const Source, Keys extends PropertyKey = never>(
+  source: CheckedPlan<Source, HasPlugins<Keys>, LoadedPlan>,
+  options?: WithKeys<Keys, RunOptions>,
+): Promise<RunResult>;
 export async function run(source: PlanSource | LoadedPlan, options: RunOptions = {}): Promise<RunResult> {
   const isLoaded = typeof source === "object" && loadedPlans.has(source);
   // A loaded plan is final: overrides belong to `loadPlan`.

@@ -8,6 +8,7 @@ export interface JsonSchema {
   readonly default?: unknown;
   readonly enum?: readonly unknown[];
   readonly properties?: Readonly<Record<string, JsonSchema>>;
+  readonly patternProperties?: Readonly<Record<string, JsonSchema>>;
   readonly required?: readonly string[];
   readonly propertyNames?: JsonSchema;
   readonly additionalProperties?: JsonSchema | boolean;
@@ -81,7 +82,7 @@ export function forEditors(schema: JsonSchema): JsonSchema {
 }
 
 /** An editor sees numbers in `{ 100: 90 }`, `{ PORT: 80 }` and `[sleep, 5]`, where faultline reads them as text. */
-function allowingUnquoted(schema: JsonSchema): JsonSchema {
+export function allowingUnquoted(schema: JsonSchema): JsonSchema {
   const isFreeText =
     schema.type === "string" && !["enum", "const", "pattern", "x-duration"].some((key) => key in schema);
   return isFreeText ? { anyOf: [schema, { type: "number" }, { type: "boolean" }] } : schema;

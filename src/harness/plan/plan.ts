@@ -14,7 +14,7 @@ import { PlanError } from "./error.ts";
 import { faultErrors, plannedFaults, withUpgradeTargets } from "./faults.ts";
 import { refuseOtherKind } from "./file-kind.ts";
 import { validationErrorsOf } from "./issues.ts";
-import { forEditors, isFields, type SchemaNode, schemaAt } from "./json-schema.ts";
+import { forEditors, isFields, type JsonSchema, type SchemaNode, schemaAt } from "./json-schema.ts";
 import { sequenceErrors } from "./phases.ts";
 import { preloadErrors, resolvedKeys } from "./preload.ts";
 import { fromStoredPlan, survivesStoring } from "./record.ts";
@@ -232,10 +232,15 @@ function crossChecks(plan: Plan): ValidationError[] {
 
 /** The JSON schema of a plan file, for editors. */
 export function planJsonSchema(kinds: PlanKinds): object {
+  return forEditors(planFileSchema(kinds));
+}
+
+/** The JSON schema of a plan file, with faultline's own keywords. */
+export function planFileSchema(kinds: PlanKinds): JsonSchema {
   const { json } = planSchemas(kinds);
   return {
-    ...forEditors(json),
-    required: json.required?.filter((key) => key !== "phases"),
+    ...json,
+    required: (json.required ?? []).filter((key) => key !== "phases"),
     anyOf: [{ required: ["phases"] }, { required: ["costs"] }],
     patternProperties: { "^x-": {} },
   };

@@ -1,0 +1,69 @@
+/** The types of the library's parameters that take a plan or a part of one, with or without plugins. */
+
+import type { Plan } from "../harness/model/plan.ts";
+import type { Expected, Inferring, KeysOf, OtherKeys, ValueAt, WithAnyStrings } from "./checked.ts";
+import type { FaultInput, PlanInput, TopologyInput } from "./plan-input.ts";
+
+/**
+ * One fault as a plan writes it: `{ partition: { isolate: "leader" } }`. Unlike `FaultInput`, it takes any string as a
+ * value, such as the result of `cluster.leader()`. `FaultRequest<true>` also takes the faults of plugins.
+ */
+export type FaultRequest<WithPlugins extends boolean = false> =
+  WithAnyStrings<FaultInput> | (true extends WithPlugins ? Readonly<Record<string, unknown>> : never);
+
+/** Its keys are optional, because an untyped record has none that the compiler knows. */
+export type TopologyRequest = Partial<WithAnyStrings<TopologyInput>>;
+
+/** `Options`, from which only the `Keys` are inferred. Inferring the whole object would let unknown options pass. */
+export type WithKeys<Keys extends PropertyKey, Options> = Inferring<Keys, Options, { [Key in Keys]: never }>;
+
+export type HasPlugins<Keys> = "plugins" extends Keys ? true : false;
+
+export type CheckedFault<Fault, WithPlugins> = Checked<Fault, FaultOf<WithPlugins>>;
+export type CheckedFaults<Faults, WithPlugins> = Checked<Faults, readonly FaultOf<WithPlugins>[]>;
+export type CheckedTopology<Topology> = Checked<
+  Topology,
+  keyof TopologyInput extends KeysOf<Topology> ? Partial<TopologyInput> : TopologyInput
+>;
+
+/** A plan's name or path, a parsed plan and `Other` pass as they are. */
+export type CheckedPlan<Source, WithPlugins, Other = never> = Inferring<
+  Source,
+  unknown extends Source
+    ? string | PlanInput
+    :
+        | Matching<Source, string | Plan | Other>
+        | Expected<Exclude<Source, string | Plan | Other>, PlanFor<Source, WithPlugins | NamesPlugins<Source>>>
+>;
+
+/** Nothing is inferred for an argument that is absent, or that an editor is completing. */
+type Checked<Value, Declared> = Inferring<Value, unknown extends Value ? Declared : Expected<Value, Declared>>;
+
+/** The members of `Types` that `Source` may be. */
+type Matching<Source, Types> = Types extends unknown
+  ? [Extract<Source, Types>] extends [never]
+    ? never
+    : Types
+  : never;
+
+/** The type of `{ ...record, seed: 1 }` has only the key `seed`, so the name is required only beside the phases. */
+type PlanFor<Source, WithPlugins> = [KeysOf<Source> & ("name" | "phases")] extends [never]
+  ? Partial<PlanOf<WithPlugins>>
+  : PlanOf<WithPlugins>;
+
+type NamesPlugins<Source> = HasPlugins<KeysOf<Source>>;
+type FaultOf<WithPlugins> = true extends WithPlugins ? FaultWithPlugins : FaultInput;
+type PlanOf<WithPlugins> = true extends WithPlugins ? PlanWithPlugins : PlanInput;
+
+/** Plugins add faults, workloads and checks, whose names and settings only the parser knows. */
+interface PlanWithPlugins
+  extends Replace<PlanInput, { faults: readonly FaultWithPlugins[]; checks: WithAnyStrings<PlanInput>["checks"] }>,
+    OtherKeys<object | null> {}
+interface FaultWithPlugins extends Replace<FaultInput, { nemesis: NemesisWithPlugins }>, OtherKeys<object> {}
+type Nemesis = NonNullable<FaultInput["nemesis"]>;
+type NemesisWithPlugins = Replace<Nemesis, { kinds: NonNullable<ValueAt<Nemesis, "kinds">> & OtherKeys<number> }>;
+
+/** Replaces the types of optional keys, and keeps their descriptions. */
+type Replace<Declared, Types> = {
+  [Key in keyof Declared]: Key extends keyof Types ? Types[Key] | undefined : Declared[Key];
+};

@@ -1,0 +1,89 @@
+/** Compiles a strict project against the built declarations, once, and tests the messages about each file. */
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { after, test } from "node:test";
+import { parse } from "yaml";
+import { filesUnder } from "../../src/bundle/files.ts";
+import { fileKindsOf } from "../../src/harness/plan/file-kind.ts";
+import { MISTAKES, PRELUDE, VALID } from "./type-cases.ts";
+
+const project = mkdtempSync(join(tmpdir(), "faultline-types-"));
+after(() => rmSync(project, { recursive: true, force: true }));
+mkdirSync(join(project, "node_modules"));
+symlinkSync(resolve("."), join(project, "node_modules/faultline"));
+
+const files: string[] = [];
+function add(code: string): string {
+  const file = `case-${files.length}.mts`;
+  writeFileSync(join(project, file), PRELUDE + code);
+  files.push(file);
+  return file;
+}
+
+const valid = Object.entries(VALID).map(([name, code]) => ({ name, file: add(code) }));
+const mistakes = Object.entries(MISTAKES).map(([name, cases]) => ({
+  name,
+  cases: cases.map(([code, message]) => ({ code, message, file: add(code.replace("«", "")) })),
+}));
+const shipped = filesUnder(".", "workloads")
+  .filter((path) => path.endsWith(".yaml") && !path.includes("/node_modules/"))
+  .map((path) => ({ path, plan: parse(readFileSync(path, "utf8"), { merge: true }) }))
+  .filter(({ plan }) => fileKindsOf(plan).includes("plan"))
+  .map(({ path, plan }) => {
+    const literal = JSON.stringify(plan);
+    return { path, file: add(`run(${literal});\nconst a: PlanInput = ${literal};\nconst b = ${literal};\nrun(b);`) };
+  });
+
+const FLAGS = `--noEmit --strict --exactOptionalPropertyTypes --module nodenext --target es2025 --pretty false
+  --typeRoots ${resolve("node_modules/@types")} --types node`.split(/\s+/);
+const { stdout, error } = spawnSync(resolve("node_modules/.bin/tsc"), [...FLAGS, ...files], {
+  cwd: project,
+  encoding: "utf8",
+  maxBuffer: 1 << 26,
+});
+assert.ifError(error);
+/** A message continues on indented lines. */
+const messages = stdout.split(/\n(?! )/).filter((message) => message !== "");
+const messagesOf = (file: string): string[] => messages.filter((message) => message.startsWith(`${file}(`));
+
+test("the declarations themselves have no errors", () => {
+  assert.deepEqual(
+    messages.filter((message) => !message.startsWith("case-")),
+    [],
+  );
+});
+
+for (const { name, file } of valid) test(`the types accept ${name}`, () => assert.deepEqual(messagesOf(file), []));
+
+for (const { name, cases } of mistakes)
+  test(`the types reject ${name}, with one message at its place`, () => {
+    for (const { code, message, file } of cases) {
+      const found = messagesOf(file);
+      const place = `${file}(${PRELUDE.split("\n").length},${code.indexOf("«") + 1})`;
+      assert.deepEqual(
+        found.map((one) => one.slice(0, one.indexOf(":"))),
+        [place],
+        `${code}\n${found.join("\n")}`,
+      );
+      assert.match(found[0] as string, message, `${code}\n${found[0]}`);
+    }
+  });
+
+test("every shipped plan compiles as an argument, with an annotation, and from a variable", () => {
+  assert.ok(shipped.length > 90, `only ${shipped.length} plans`);
+  assert.deepEqual(
+    shipped.flatMap(({ path, file }) => messagesOf(file).map((message) => `${path}: ${message}`)),
+    [],
+  );
+});
+
+test("the declarations have the schema's descriptions as comments", () => {
+  const { properties } = JSON.parse(readFileSync("dist/src/schemas/plan.json", "utf8"));
+  const { description } = properties.faults.items.properties.partition.properties.isolate;
+  assert.ok(
+    readFileSync("dist/src/library/plan-input.d.ts", "utf8").includes(`/** ${description} */\n  readonly isolate:`),
+  );
+});
