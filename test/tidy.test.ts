@@ -68,6 +68,7 @@ const MODULES = [
   "src/harness/runtimes",
   "src/harness/faults",
   "src/harness/load",
+  "src/harness/patterns",
   "src/harness/history",
   "src/harness/stored",
   "src/harness/checks",
@@ -359,7 +360,8 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/harness/history",
     "src/harness/host",
   ],
-  "src/harness/history": ["src/harness/secrets", "src/base", "src/harness/model"],
+  "src/harness/patterns": ["src/base", "src/harness/model"],
+  "src/harness/history": ["src/harness/secrets", "src/base", "src/harness/model", "src/harness/patterns"],
   "src/harness/stored": [
     "src/harness/secrets",
     "src/base",
@@ -428,6 +430,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/harness/registry.ts",
   ],
   "src/harness/run": [
+    "src/harness/patterns",
     "src/harness/diagnosis",
     "src/harness/secrets",
     "src/harness/runtimes",

@@ -5,7 +5,7 @@ import type { RunHistory, RunRecords } from "../history/run-history.ts";
 import { WatchEvents } from "../history/watch-events.ts";
 import { HealthyTime } from "../metrics/healthy.ts";
 import type { TimedPhase } from "../metrics/intervals.ts";
-import type { Doubt } from "../model/doubts.ts";
+import { type Doubt, slowPatternText } from "../model/doubts.ts";
 import { deniedChecks, loggedFailures, type RunEvent, whyUnverified } from "../model/events.ts";
 import { formatCount, plural } from "../model/format.ts";
 import { outsideKills } from "../model/outside-kills.ts";
@@ -292,6 +292,7 @@ export function usableEvents(events: readonly RunEvent[]): readonly RunEvent[] {
 function doubtOf(event: RunEvent, events: readonly RunEvent[], liveness: LivenessOptions | undefined): Doubt[] {
   if (event.kind === "harness-broke") return [{ cause: "harness-failed", text: event.reason }];
   if (event.kind === "log-unchecked") return [uncheckedLogDoubt(event.reason)];
+  if (event.kind === "pattern-timed-out") return [{ cause: "slow-pattern", text: slowPatternText(event) }];
   if (event.kind === "ended-early" && event.cause === "flag") return [{ cause: "flag-refused", text: event.reason }];
   if (event.kind === "ended-early")
     return [

@@ -5,6 +5,7 @@ export type DoubtCause =
   | "nothing-to-check"
   | "missing-data"
   | "log-unchecked"
+  | "slow-pattern"
   | "watch-refused"
   | "checker-budget"
   | "history-released"
@@ -51,6 +52,11 @@ export interface Doubt {
 /** Begins the sentence that blames a doubt on a stall. */
 export const HOST_STALLED = "The host stalled";
 
+/** The text of the doubt `slow-pattern`. */
+export function slowPatternText({ app, key, pattern }: Readonly<Record<"app" | "key" | "pattern", string>>): string {
+  return `the pattern ${pattern} of ${app}'s \`${key}\` is too slow, so the output was not searched in full`;
+}
+
 /** Why a run that left no verdict cannot pass. */
 export const KILLED = "the run was killed or did not finish";
 
@@ -85,6 +91,12 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
       "faultline could not search the members' logs in full. A log was empty, was unreadable or grew too fast, a pattern was too slow or not in JavaScript's syntax, or the logs had too many different failures.",
     advice:
       "The summary names the reason. Simplify a slow pattern in `failOnLog`. If a pattern finds too many different failures, make it match only the constant part of the line. If a sanitizer prints too many reports, fix or suppress some of them.",
+  },
+  "slow-pattern": {
+    meaning:
+      "A regular expression in an application's `ready.line`, `leads` or `view` timed out, so the later lines were not searched for it.",
+    advice:
+      "The summary names the pattern. Begin it with `^` or with literal text, and avoid repetitions that can match the same characters, as in `(\\w+ ?)+` or `.*a.*b`.",
   },
   "watch-refused": {
     meaning:

@@ -117,6 +117,8 @@ export type RunEvent = { readonly atNs: number } & (
     }
   /** The members' logs may hold a failure that was not recorded. */
   | { readonly kind: "log-unchecked"; readonly reason: string }
+  /** An application's lines are no longer searched for the pattern of `key`, such as `leads.from`. */
+  | { readonly kind: "pattern-timed-out"; readonly app: string; readonly key: string; readonly pattern: string }
   /** The member had not exited `afterNs` after a fault's stop signal, so faultline killed it. Absent up to 0.4.0. */
   | { readonly kind: "stop-timed-out"; readonly member: string; readonly afterNs: number }
   /** After the last observation, SIGQUIT made the member end its log with a goroutine dump. Absent up to 0.5.0. */

@@ -32,7 +32,7 @@ test("a crashed member is recorded with its crash signature, and a killed member
   const logged: string[] = [];
   const journal = new Journal({ log: (text) => logged.push(text), status: () => undefined, end: () => undefined });
   const plan = { target: { kind: "etcd" }, clients: {} } as Plan;
-  const { logs } = await launchMembers(runtime as unknown as Runtime, plan, folder, new Prng(1), journal);
+  const { logs } = await launchMembers(runtime as unknown as Runtime, plan, folder, new Prng(1), t.signal, journal);
   await logs?.finish();
   exit({ member: "n1", code: 2, signal: null, planned: false, crashed: true });
   exit({ member: "n1", code: null, signal: "SIGKILL", planned: false, crashed: false });
@@ -57,7 +57,7 @@ test("a missing log is a doubt for every process that has started, and for no ot
   const runtime = { builds, launch: async () => ({ cluster }) } as unknown as Runtime;
   const journal = new Journal({ log() {}, status() {}, end() {} });
   const plan = { target: { kind: "etcd" }, clients: {} } as Plan;
-  const { logs } = await launchMembers(runtime, plan, temporaryDirectory(t), new Prng(1), journal);
+  const { logs } = await launchMembers(runtime, plan, temporaryDirectory(t), new Prng(1), t.signal, journal);
   for (const listener of listeners) listener("n2", 8);
   await logs?.finish();
   assert.deepEqual(
@@ -72,7 +72,7 @@ test("a log whose copy has failed is a doubt", async (t) => {
   const runtime = { builds, launch: async () => ({ cluster }) } as unknown as Runtime;
   const journal = new Journal({ log() {}, status() {}, end() {} });
   const plan = { target: { kind: "etcd" }, clients: {} } as Plan;
-  const { logs } = await launchMembers(runtime, plan, temporaryDirectory(t), new Prng(1), journal);
+  const { logs } = await launchMembers(runtime, plan, temporaryDirectory(t), new Prng(1), t.signal, journal);
   await logs?.finish();
   assert.deepEqual(
     journal.events.map(({ kind, reason }) => [kind, reason]),

@@ -1,16 +1,12 @@
 /** Turns what the instances of one application do and print into a bounded list of records. */
 
 import { clip } from "../../model/format.ts";
+import { objectOf, scalarText } from "../../patterns/fields.ts";
+import type { Pattern } from "../../patterns/search.ts";
 import { type AppChecks, type AppRecord, RULES_REVISION } from "../model/checks.ts";
-import {
-  type Fields,
-  formatHinterOf,
-  type LineLimits,
-  LineSplitter,
-  matcherOf,
-  objectOf,
-  scalarText,
-} from "./lines.ts";
+import { Arrivals, type SearchLines } from "./arrivals.ts";
+import { type LineLimits, LineSplitter } from "./lines.ts";
+import type { AppProcess, Fields, LeadsMatch, MatchedLine } from "./matches.ts";
 import { detached, PrintedView, shortValue } from "./view.ts";
 
 export interface AppLimits extends LineLimits {
@@ -21,6 +17,8 @@ export interface AppLimits extends LineLimits {
   /** Per instance, and for the application's keys: the records that only the report uses. */
   readonly shown: number;
   readonly shownPerSecond: number;
+  /** Per application: the output that waits to be searched. */
+  readonly backlogBytes: number;
 }
 
 export const APP_LIMITS: AppLimits = {
@@ -30,6 +28,7 @@ export const APP_LIMITS: AppLimits = {
   viewKeys: 100_000,
   shown: 10_000,
   shownPerSecond: 50,
+  backlogBytes: 32 << 20,
 };
 
 const TEXT_MAX_CHARACTERS = 300;
@@ -52,6 +51,18 @@ interface Sighting {
   readonly endNs: number;
 }
 
+interface LeadsLine {
+  readonly text: string;
+  readonly leads: LeadsMatch;
+}
+
+interface RecorderContext {
+  readonly nowNs: () => number;
+  readonly search: SearchLines;
+  /** Called once for each pattern that times out. */
+  readonly onTimedOut: (pattern: Pattern) => void;
+}
+
 interface Instance {
   readonly splitter: LineSplitter;
   readonly view: PrintedView | null;
@@ -60,8 +71,8 @@ interface Instance {
   /** Its open holds, by the name of the lock. An application's only lock has no name. */
   readonly holds: Map<string | undefined, { readonly sinceNs: number; readonly token: string | undefined }>;
   droppedNs: number;
-  /** Whether it has printed `ready.line` since its start. */
-  isReady: boolean;
+  /** Like the splitter, it changes as soon as a start arrives. */
+  process: AppProcess;
   startedNs: number;
   pausedNs: number;
   /** What its last probe showed, by the name of the lock. */
@@ -106,31 +117,44 @@ function answerLines(output: string, { leads, view }: AppChecks): readonly strin
   return isOneObject ? [lines.map((line) => line.trim()).join(" ")] : lines;
 }
 
-/** Lines are matched as they arrive, so a flood of other lines does not displace those that the checks need. */
+/**
+ * Lines are matched during the run, so a flood of other lines does not displace those that the checks need. The state
+ * and the records lag while that happens; see `caughtUp`.
+ */
 export class AppRecorder {
   readonly records: AppRecord[] = [];
   readonly #app: AppChecks & { readonly name: string };
   readonly #nowNs: () => number;
   readonly #limits: AppLimits;
-  readonly #from: ReturnType<typeof matcherOf>;
-  readonly #until: ReturnType<typeof matcherOf>;
-  readonly #ready: ReturnType<typeof matcherOf>;
-  readonly #formatHintOf: ReturnType<typeof formatHinterOf>;
+  readonly #arrivals: Arrivals;
   readonly #instances = new Map<string, Instance>();
   readonly #shown = new Map<string, { total: number; second: number; inSecond: number }>();
+  /** The keys of the patterns that have timed out. */
+  readonly #timedOut = new Set<string>();
+  /** When the line or event arrived that is being handled. */
+  #atNs = 0;
   #transitions = 0;
   #omitted = 0;
   #whyNoHold: string | undefined;
   #hasEnded = false;
 
-  constructor(app: AppChecks & { readonly name: string }, nowNs: () => number, limits: AppLimits = APP_LIMITS) {
+  constructor(
+    app: AppChecks & { readonly name: string },
+    { nowNs, search, onTimedOut }: RecorderContext,
+    limits: AppLimits = APP_LIMITS,
+  ) {
     this.#app = app;
     this.#nowNs = nowNs;
     this.#limits = limits;
-    this.#from = matcherOf(app.leads?.from);
-    this.#until = matcherOf(app.leads?.until);
-    this.#ready = matcherOf(app.ready?.line);
-    this.#formatHintOf = formatHinterOf(app.leads?.from);
+    this.#arrivals = new Arrivals({
+      app,
+      search,
+      backlogBytes: limits.backlogBytes,
+      onTimedOut: (pattern) => {
+        if (!this.#hasEnded && !this.#timedOut.has(pattern.key)) onTimedOut(pattern);
+        this.#timedOut.add(pattern.key);
+      },
+    });
   }
 
   /** The instance that began its hold last, among those that are not frozen. */
@@ -154,7 +178,22 @@ export class AppRecorder {
   }
 
   isReady(name: string): boolean {
-    return this.#instance(name).isReady;
+    return this.#instance(name).process.isReady;
+  }
+
+  /** Whether a pattern of this setting has timed out, so that further lines will tell nothing about it. */
+  hasTimedOut(setting: "ready" | "leads" | "view"): boolean {
+    return this.#timedOut.keys().some((key) => key.startsWith(`${setting}.`));
+  }
+
+  /** Calls `handle` with the present time, once all that has arrived so far has been recorded, and nothing later. */
+  inOrder(handle: (atNs: number) => void): void {
+    this.#arrive([], null, () => handle(this.#atNs));
+  }
+
+  /** Resolves when all that has arrived so far has been recorded. */
+  caughtUp(): Promise<void> {
+    return new Promise((resolve) => this.inOrder(() => resolve()));
   }
 
   /** Whether the instance is running and not frozen. */
@@ -172,75 +211,118 @@ export class AppRecorder {
 
   /** Adds a record that is not a line. Does nothing after `end`. */
   add(record: Unstamped<AppRecord>): void {
-    if (record.kind === "key" && !this.#mayShow("")) return;
-    if (record.kind === "paused" || record.kind === "resumed")
-      this.#instance(record.instance).isPaused = record.kind === "paused";
-    if (record.kind === "paused") this.#instance(record.instance).pausedNs = this.#nowNs();
-    if (record.kind === "started" || record.kind === "exited") {
-      const instance = this.#instance(record.instance);
+    if (record.kind !== "started" && record.kind !== "exited") {
+      this.inOrder(() => this.#record(record));
+      return;
+    }
+    const instance = this.#instance(record.instance);
+    const rest = instance.splitter.rest();
+    if (record.kind === "started") instance.process = { isReady: false };
+    this.inOrder((atNs) => {
       // An unfinished line may have been cut short, so it is shown but not matched.
-      const rest = instance.splitter.rest();
       if (rest !== "") this.#show(record.instance, rest);
       Object.assign(instance, { isRunning: record.kind === "started", isPaused: false });
-      if (record.kind === "started") Object.assign(instance, { isReady: false, startedNs: this.#nowNs() });
+      if (record.kind === "started") instance.startedNs = atNs;
       this.#endSightings(record.instance, instance);
       this.#release(instance);
-      instance.view?.restart(this.#nowNs(), instance.isRunning);
-    }
-    if (!this.#hasEnded) this.records.push({ atNs: this.#nowNs(), app: this.#app.name, ...record });
+      instance.view?.restart(atNs, instance.isRunning);
+      this.#record(record);
+    });
   }
 
   output(name: string, chunk: Buffer): void {
     if (this.#hasEnded) return;
     const instance = this.#instance(name);
-    const atNs = this.#nowNs();
-    for (const line of instance.splitter.split(chunk, atNs)) {
-      if (line !== null) instance.isReady ||= this.#ready(line) !== null;
-      if (this.#app.probe !== undefined) {
-        if (line !== null) this.#show(name, line);
-      } else if (line === null) this.#discard(name, instance);
-      else {
-        instance.view?.read(line, atNs);
-        this.#noteWhyNoHold(line);
-        if (!this.#readHold(name, instance, line)) this.#show(name, line);
-      }
-    }
+    const { splitter, process } = instance;
+    const texts = [...splitter.split(chunk, this.#nowNs())];
+    const whole = texts.filter((text) => text !== null);
+    this.#arrive(whole, process, (lines) => {
+      if (this.#hasEnded) return;
+      process.isReady ||= lines.some(({ isReady }) => isReady);
+      let next = 0;
+      for (const text of texts)
+        if (this.#app.probe !== undefined) {
+          if (text !== null) this.#show(name, text);
+        } else if (text === null) this.#discard(name, instance);
+        else this.#readLine(name, instance, lines[next++] as MatchedLine);
+    });
   }
 
   /** Marks the instance's holds and view as unknown, unless a probe reports them. */
   outputLost(name: string): void {
-    if (this.#app.probe === undefined) this.#discard(name, this.#instance(name));
+    if (this.#app.probe === undefined) this.inOrder(() => this.#discard(name, this.#instance(name)));
   }
 
   /** Reads the result of a probe that has just ended. */
   probed(name: string, result: CommandResult): void {
     const instance = this.#instance(name);
     const { startNs, code, output } = result;
-    // The answer may be that of a former process, and a frozen one cannot answer.
-    const isOutdated = !instance.isRunning || startNs < instance.startedNs;
-    if (this.#hasEnded || isOutdated || (code !== 0 && startNs <= instance.pausedNs)) return;
-    if (Buffer.byteLength(output) > this.#limits.lineBytes) {
-      this.#discard(name, instance);
-      return;
-    }
-    const lines = code === 0 ? answerLines(output, this.#app) : [];
-    const shown = code === 0 ? lines : [failureText(result)];
+    const isTooLong = Buffer.byteLength(output) > this.#limits.lineBytes;
+    this.#arrive(code === 0 && !isTooLong ? answerLines(output, this.#app) : [], null, (lines) => {
+      // The answer may be that of a former process, and a frozen one cannot answer.
+      const isOutdated = !instance.isRunning || startNs < instance.startedNs;
+      if (this.#hasEnded || isOutdated || (code !== 0 && startNs <= instance.pausedNs)) return;
+      if (isTooLong) this.#discard(name, instance);
+      else this.#readProbe(name, instance, lines, result);
+    });
+  }
+
+  /** The records are complete once they have caught up with this call. */
+  end(): void {
+    this.inOrder(() => this.#end());
+  }
+
+  #arrive(texts: readonly string[], process: AppProcess | null, handle: (lines: readonly MatchedLine[]) => void): void {
+    this.#arrivals.add({
+      atNs: this.#nowNs(),
+      lines: texts.map((text) => ({ text, process })),
+      handle: (atNs, lines) => {
+        this.#atNs = atNs;
+        handle(lines);
+      },
+    });
+  }
+
+  #record(record: Unstamped<AppRecord>): void {
+    if (record.kind === "key" && !this.#mayShow("")) return;
+    if (record.kind === "paused" || record.kind === "resumed")
+      this.#instance(record.instance).isPaused = record.kind === "paused";
+    if (record.kind === "paused") this.#instance(record.instance).pausedNs = this.#atNs;
+    if (!this.#hasEnded) this.records.push({ atNs: this.#atNs, app: this.#app.name, ...record });
+  }
+
+  /** A line that was not searched may have said anything, so it is like one that was discarded. */
+  #readLine(name: string, instance: Instance, { text, leads, view }: MatchedLine): void {
+    if (view === null) this.#loseView(instance);
+    else instance.view?.read(view, this.#atNs);
+    if (leads === null) this.#drop(name, instance);
+    else this.#noteWhyNoHold(leads);
+    if (leads === null || !this.#readHold(name, instance, text, leads)) this.#show(name, text);
+  }
+
+  #readProbe(name: string, instance: Instance, lines: readonly MatchedLine[], result: CommandResult): void {
+    const { startNs, code } = result;
+    const shown = code === 0 ? lines.map(({ text }) => text) : [failureText(result)];
     for (const line of shown) if (!instance.probeLines.has(line)) this.#show(name, `probe: ${line}`);
     instance.probeLines = new Set(shown);
     if (code === 0) instance.answeredNs = startNs;
-    if (code === 0) instance.view?.readProbe(lines, startNs, this.#nowNs());
-    this.#readProbedHolds(name, instance, lines, result);
+    const ofView = lines.flatMap(({ view }) => view ?? []);
+    if (ofView.length < lines.length) this.#loseView(instance);
+    else if (code === 0) instance.view?.readProbe(ofView, startNs, this.#atNs);
+    const ofLeads = lines.flatMap(({ text, leads }) => (leads === null ? [] : { text, leads }));
+    if (ofLeads.length < lines.length) this.#drop(name, instance);
+    else this.#readProbedHolds(name, instance, ofLeads, result);
   }
 
-  end(): void {
+  #end(): void {
     for (const [name, instance] of this.#app.probe === undefined ? [] : this.#instances) {
       this.#endSightings(name, instance);
       const [failure = "did not finish"] = instance.probeLines;
       if (instance.answeredNs === null)
-        this.add({ kind: "not-probed", instance: name, reason: `answered no probe (the last ${failure})` });
+        this.#record({ kind: "not-probed", instance: name, reason: `answered no probe (the last ${failure})` });
     }
     const whyNoHold = this.#transitions === 0 ? this.#whyNoHold : undefined;
-    this.add({
+    this.#record({
       kind: "ended",
       omitted: this.#omitted,
       revision: RULES_REVISION,
@@ -249,16 +331,15 @@ export class AppRecorder {
     this.#hasEnded = true;
   }
 
-  #noteWhyNoHold(line: string): void {
+  #noteWhyNoHold({ from, until, formatHint }: LeadsMatch): void {
     if (this.#transitions > 0 || this.#whyNoHold !== undefined) return;
-    if (this.#from(line) === null) this.#whyNoHold = this.#formatHintOf(line);
-    else if (this.#until(line) !== null) this.#whyNoHold = "a line also matched `leads.until`, which takes precedence";
+    if (from === null) this.#whyNoHold = formatHint;
+    else if (until !== null) this.#whyNoHold = "a line also matched `leads.until`, which takes precedence";
   }
 
   /** Returns whether the line begins or ends a hold. A repeated line does neither. */
-  #readHold(name: string, instance: Instance, line: string): boolean {
-    const ending = this.#until(line);
-    const fields = ending ?? this.#from(line);
+  #readHold(name: string, instance: Instance, line: string, { from, until: ending }: LeadsMatch): boolean {
+    const fields = ending ?? from;
     if (fields === null) return false;
     const token = fieldText(fields, this.#app.leads?.token);
     const lock = fieldText(fields, this.#app.leads?.lock);
@@ -272,40 +353,45 @@ export class AppRecorder {
     }
     const record = { instance: name, text: displayText(line), ...(lock === undefined ? {} : { lock }) };
     if (ending === null) {
-      instance.holds.set(lock, { sinceNs: this.#nowNs(), token });
-      this.add({ kind: "acquired", ...record, ...(token ? { token } : {}) });
+      instance.holds.set(lock, { sinceNs: this.#atNs, token });
+      this.#record({ kind: "acquired", ...record, ...(token ? { token } : {}) });
     } else {
       this.#release(instance, lock);
-      this.add({ kind: "released", ...record });
+      this.#record({ kind: "released", ...record });
     }
     return true;
   }
 
   /** A hold begins with the second probe in a row that shows it, and ends with the first that does not. */
-  #readProbedHolds(name: string, instance: Instance, lines: readonly string[], { startNs, code }: CommandResult): void {
-    const shown = new Map<string | undefined, { readonly line: string; readonly token: string | undefined }>();
+  #readProbedHolds(
+    name: string,
+    instance: Instance,
+    lines: readonly LeadsLine[],
+    { startNs, code }: CommandResult,
+  ): void {
+    const shown = new Map<string | undefined, LeadsLine & { readonly token: string | undefined }>();
     for (const line of lines) {
-      this.#noteWhyNoHold(line);
-      const fields = this.#until(line) === null ? this.#from(line) : null;
-      if (fields !== null)
-        shown.set(fieldText(fields, this.#app.leads?.lock), { line, token: fieldText(fields, this.#app.leads?.token) });
+      this.#noteWhyNoHold(line.leads);
+      const { from, until } = line.leads;
+      if (from !== null && until === null)
+        shown.set(fieldText(from, this.#app.leads?.lock), { ...line, token: fieldText(from, this.#app.leads?.token) });
     }
     for (const [lock, { token }] of instance.sightings) {
       if (shown.has(lock) && shown.get(lock)?.token === token) continue;
       this.#endSightings(name, instance, [lock]);
       if (!instance.holds.has(lock)) continue;
       this.#release(instance, lock);
-      this.add({
+      this.#record({
         kind: "released",
         instance: name,
         ...(code === 0 ? { text: "a probe did not show it" } : { text: "a probe failed", probeFailed: true }),
         ...(lock === undefined ? {} : { lock }),
       });
     }
-    for (const [lock, { line, token }] of shown) {
+    for (const [lock, { text, leads, token }] of shown) {
       const earlier = instance.sightings.get(lock);
-      instance.sightings.set(lock, { token, startNs: earlier?.startNs ?? this.#nowNs(), endNs: startNs });
-      if (earlier !== undefined) this.#readHold(name, instance, line);
+      instance.sightings.set(lock, { token, startNs: earlier?.startNs ?? this.#atNs, endNs: startNs });
+      if (earlier !== undefined) this.#readHold(name, instance, text, leads);
     }
   }
 
@@ -319,7 +405,7 @@ export class AppRecorder {
       const { startNs, endNs } = sightings.get(lock) as Sighting;
       sightings.delete(lock);
       if (holds.has(lock))
-        this.add({ kind: "hold-probed", instance: name, startNs, endNs, ...(lock === undefined ? {} : { lock }) });
+        this.#record({ kind: "hold-probed", instance: name, startNs, endNs, ...(lock === undefined ? {} : { lock }) });
     }
   }
 
@@ -330,25 +416,29 @@ export class AppRecorder {
   }
 
   #discard(name: string, instance: Instance): void {
-    if (instance.view !== null) instance.view.isIncomplete = true;
+    this.#loseView(instance);
     this.#drop(name, instance);
+  }
+
+  #loseView({ view }: Instance): void {
+    if (view !== null) view.isIncomplete = true;
   }
 
   #drop(name: string, instance: Instance): void {
     this.#endSightings(name, instance);
     // One record a second marks a flood, but an open hold must always be ended by one.
-    if (instance.holds.size === 0 && this.#nowNs() - instance.droppedNs < 1e9) return;
-    instance.droppedNs = this.#nowNs();
+    if (instance.holds.size === 0 && this.#atNs - instance.droppedNs < 1e9) return;
+    instance.droppedNs = this.#atNs;
     this.#release(instance);
-    this.add({ kind: "dropped", instance: name });
+    this.#record({ kind: "dropped", instance: name });
   }
 
   #show(instance: string, line: string): void {
-    if (this.#mayShow(instance)) this.add({ kind: "line", instance, text: displayText(line) });
+    if (this.#mayShow(instance)) this.#record({ kind: "line", instance, text: displayText(line) });
   }
 
   #mayShow(source: string): boolean {
-    const second = Math.floor(this.#nowNs() / 1e9);
+    const second = Math.floor(this.#atNs / 1e9);
     const shown = this.#shown.get(source) ?? { total: 0, second, inSecond: 0 };
     this.#shown.set(source, shown);
     if (shown.second !== second) Object.assign(shown, { second, inSecond: 0 });
@@ -367,7 +457,7 @@ export class AppRecorder {
       isPaused: false,
       holds: new Map(),
       droppedNs: Number.NEGATIVE_INFINITY,
-      isReady: false,
+      process: { isReady: false },
       startedNs: 0,
       pausedNs: Number.NEGATIVE_INFINITY,
       sightings: new Map(),

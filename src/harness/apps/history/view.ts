@@ -1,8 +1,9 @@
 /** The copy of the store that one instance has printed, and its comparison with the store. */
 import { createHash } from "node:crypto";
 import { clip } from "../../model/format.ts";
+import { objectOf, scalarText } from "../../patterns/fields.ts";
 import type { View, ViewDifference } from "../model/checks.ts";
-import { type Fields, formatHinterOf, matcherOf, objectOf, scalarText } from "./lines.ts";
+import type { ViewMatch } from "./matches.ts";
 
 const VALUE_MAX_CHARACTERS = 100;
 const KEY_MAX_CHARACTERS = 1000;
@@ -60,10 +61,8 @@ export class PrintedView {
   #isDeleteUnmatched: boolean;
   #snapshotLacksEntries = false;
   #formatHint: string | undefined;
-  readonly #formatHintOf: ReturnType<typeof formatHinterOf>;
   readonly #prefix: string;
   readonly #keysMax: number;
-  readonly #match: Readonly<Record<"put" | "delete" | "snapshot", (line: string) => Fields | null>>;
   /** `value` is undefined if the instance printed only the key. */
   readonly #entries = new Map<string, { readonly value: string | undefined; readonly atNs: number }>();
 
@@ -72,8 +71,6 @@ export class PrintedView {
     this.#prefix = view.prefix;
     this.#keysMax = keysMax;
     this.#isDeleteUnmatched = view.delete !== undefined;
-    this.#formatHintOf = formatHinterOf(view.put, view.delete, view.snapshot);
-    this.#match = { put: matcherOf(view.put), delete: matcherOf(view.delete), snapshot: matcherOf(view.snapshot) };
   }
 
   get(key: string): ViewedValue {
@@ -86,12 +83,12 @@ export class PrintedView {
     return this.#probedNs ?? nowNs;
   }
 
-  read(line: string, atNs: number): void {
+  read(line: ViewMatch, atNs: number): void {
     if (this.#apply(line, atNs)) this.#report(atNs);
   }
 
   /** Replaces the view with what a probe has printed. */
-  readProbe(lines: readonly string[], startNs: number, atNs: number): void {
+  readProbe(lines: readonly ViewMatch[], startNs: number, atNs: number): void {
     this.#clear();
     for (const line of lines) this.#apply(line, atNs);
     this.#report(atNs);
@@ -137,8 +134,7 @@ export class PrintedView {
   }
 
   /** Returns whether the line is about the view. */
-  #apply(line: string, atNs: number): boolean {
-    const snapshot = this.#match.snapshot(line);
+  #apply({ snapshot, delete: deleted, put, formatHint }: ViewMatch, atNs: number): boolean {
     if (snapshot !== null) {
       this.#clear();
       const entries = objectOf(snapshot("entries") ?? {});
@@ -147,10 +143,9 @@ export class PrintedView {
       for (const [key, value] of Object.entries(entries ?? {})) this.#put(key, value, atNs);
       return true;
     }
-    const deleted = this.#match.delete(line);
-    const fields = deleted ?? this.#match.put(line);
+    const fields = deleted ?? put;
     if (fields === null) {
-      this.#formatHint ??= this.#formatHintOf(line);
+      this.#formatHint ??= formatHint;
       return false;
     }
     if (deleted !== null) this.#isDeleteUnmatched = false;

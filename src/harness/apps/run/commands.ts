@@ -1,6 +1,6 @@
 /** Runs the commands with which a plan examines an application's instances: `ready`, `probe` and `verify`. */
 import { withTimeout } from "../../../base/with-timeout.ts";
-import { pause, pollUntil } from "../../../env/poll.ts";
+import { pause } from "../../../env/poll.ts";
 import { LaunchError } from "../../cluster/cluster.ts";
 import { formatRoughDuration } from "../../model/format.ts";
 import { redactOutput } from "../../secrets/known.ts";
@@ -8,6 +8,7 @@ import { type CommandResult, displayText, failureText } from "../history/recorde
 import { instanceNames } from "../model/app.ts";
 import { type Probe, type Ready, recordsOfKind, type Verify } from "../model/checks.ts";
 import type { AppContext } from "./context.ts";
+import { pollRecords } from "./poll.ts";
 
 const RETRY_MS = 250;
 const VERIFY_TIMEOUT_MS = 60_000;
@@ -66,8 +67,9 @@ async function whyNeverReady(context: AppContext, ready: Ready, instance: string
     const result = await runUntilSuccess(context, { instance, command, timeoutMs, purpose: "ready" }, timeoutMs);
     return result.code === 0 ? null : `\`ready.command\` ${redactOutput(failureText(result))}`;
   }
-  if (await pollUntil(() => recorder.isReady(instance), { clock, intervalMs: RETRY_MS, timeoutMs, signal }))
-    return null;
+  // After a timeout the run cannot pass, but its load may still find a violation.
+  const isOver = (): boolean => recorder.isReady(instance) || recorder.hasTimedOut("ready");
+  if (await pollRecords(recorder, isOver, { clock, intervalMs: RETRY_MS, timeoutMs, signal })) return null;
   const last = recordsOfKind(recorder.records, "line").findLast((line) => line.instance === instance);
   return `no line matched \`ready.line\`${last === undefined ? "" : `; the last was "${redactOutput(last.text)}"`}`;
 }
@@ -78,6 +80,7 @@ export async function probeUntil(context: AppContext, probe: Probe, stopped: Abo
   const { command, everyMs, timeoutMs } = probe;
   const ended = AbortSignal.any([stopped, signal]);
   const probeOnce = async (instance: string): Promise<void> => {
+    await recorder.caughtUp();
     if (signal.aborted || !recorder.isActive(instance)) return;
     const result = await runCommand(context, { instance, command, timeoutMs, purpose: "probe" });
     if (!signal.aborted) recorder.probed(instance, result);

@@ -1,6 +1,5 @@
 /** Decides from an application's live records how long a fault with `until: lease-expired` lasts. */
 import type { Clock } from "../../../env/clock.ts";
-import { pollUntil } from "../../../env/poll.ts";
 import { limitNs } from "../checks/failover.ts";
 import { isSteppingDown } from "../checks/holders.ts";
 import { endedAt } from "../checks/kind.ts";
@@ -9,6 +8,7 @@ import { longestTtlMs, recoveryMs } from "../metrics/locks.ts";
 import type { App } from "../model/app.ts";
 import { type AppRecord, type AppRecordOf, type Leads, recordsOfKind, STEP_DOWN_MS } from "../model/checks.ts";
 import { whyUnobserved } from "../model/traffic.ts";
+import { pollRecords } from "./poll.ts";
 
 const POLL_MS = 250;
 /** How much longer a holder that has not stepped down in time stays cut off, so that its lateness is beyond doubt. */
@@ -24,6 +24,8 @@ interface LeaseFault {
   readonly clock: Clock;
   readonly signal: AbortSignal;
   nowNs(): number;
+  /** See `AppRecorder`. */
+  caughtUp(): Promise<void>;
   note(text: string): void;
   /** Whether a running instance has left its probes unanswered since then. */
   isSilentSince(instance: string, sinceNs: number): boolean;
@@ -36,6 +38,7 @@ interface LeaseFault {
 export async function outlastLease(fault: LeaseFault): Promise<void> {
   const { app, records, instances, sinceNs } = fault;
   const subject = instances.join(", ");
+  await fault.caughtUp();
   const leases = leasesAtStake(fault);
   const ttlMs = longestTtlMs(leases);
   const failure = (text: string): Error => new Error([text, whyUnobserved(records) ?? []].flat().join("; "));
@@ -155,9 +158,9 @@ function holdsNow({ records, nowNs }: LeaseFault): readonly Hold[] {
 }
 
 async function waitFor(
-  { clock, signal }: Pick<LeaseFault, "clock" | "signal">,
+  { clock, signal, caughtUp }: Pick<LeaseFault, "clock" | "signal" | "caughtUp">,
   condition: () => boolean,
   timeoutMs: number,
 ): Promise<boolean> {
-  return (await pollUntil(condition, { clock, intervalMs: POLL_MS, timeoutMs, signal })) !== null;
+  return await pollRecords({ caughtUp }, condition, { clock, intervalMs: POLL_MS, timeoutMs, signal });
 }

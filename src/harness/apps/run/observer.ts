@@ -5,15 +5,18 @@ import { Etcd } from "../../../client/app/etcd.ts";
 import type { EtcdClient } from "../../../client/client.ts";
 import { WatchError } from "../../../client/errors.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
-import { pollUntil } from "../../../env/poll.ts";
+import { pause } from "../../../env/poll.ts";
 import { clientOptionsOf } from "../../cluster/client.ts";
 import { type Cluster, initialMemberNames } from "../../cluster/cluster.ts";
 import type { Plan } from "../../model/plan.ts";
+import type { Pattern } from "../../patterns/search.ts";
+import type { PatternThread } from "../../patterns/thread.ts";
 import type { Registry } from "../../registry.ts";
 import type { Journal } from "../../run/journal.ts";
 import { electionTimeoutMsOf } from "../../run/observe/recovery.ts";
 import { unfinished } from "../checks/exits.ts";
 import type { Applications } from "../cluster/applications.ts";
+import type { SearchLines } from "../history/arrivals.ts";
 import { AppRecorder, displayText, storedText } from "../history/recorder.ts";
 import { AppIntervals } from "../metrics/intervals.ts";
 import type { MeasuredApp } from "../metrics/summary.ts";
@@ -22,16 +25,20 @@ import type { AppRecord } from "../model/checks.ts";
 import { measureCalls } from "./calls.ts";
 import { Examiner } from "./examiner.ts";
 import { awaitStepDown, outlastLease } from "./lease-expiry.ts";
+import { pollRecords } from "./poll.ts";
 import { runSoFar } from "./summaries.ts";
 import { TrafficObserver } from "./traffic.ts";
 
 const POLL_MS = 100;
+/** Each batch costs both threads some time, so the lines of a talkative application are collected for this long. */
+const BATCH_MS = 10;
 
 interface Observed {
   readonly plan: Plan;
   readonly registry: Registry;
   readonly apps: Applications;
   readonly cluster: Cluster;
+  readonly patterns: PatternThread;
   readonly journal: Journal;
   readonly prng: Prng;
   readonly signal: AbortSignal;
@@ -53,14 +60,20 @@ export class AppObserver {
   #watching = new AbortController();
 
   constructor(context: Observed) {
-    const { plan, apps, cluster, journal, prng } = context;
+    const { plan, apps, cluster, patterns, journal, prng } = context;
     this.#context = context;
     const endpoints = cluster.members.map(({ directClientEndpoint }) => directClientEndpoint);
     const settings = { tls: cluster.tls, user: cluster.logins?.operator, prng };
     this.#etcd = new Etcd(clientOptionsOf(endpoints, settings));
     this.#members = endpoints.map((endpoint) => new Etcd(clientOptionsOf([endpoint], settings)));
+    const search: SearchLines = (batch, done) =>
+      void Promise.all([patterns.search(batch), pause(nodeClock, BATCH_MS, undefined)]).then(([found]) => done(found));
     for (const app of plan.apps ?? []) {
-      const recorder = new AppRecorder(app, journal.nowNs);
+      const onTimedOut = ({ key, source }: Pattern): void => {
+        const pattern = typeof source === "string" ? source : JSON.stringify(source);
+        journal.record({ atNs: journal.nowNs(), kind: "pattern-timed-out", app: app.name, key, pattern });
+      };
+      const recorder = new AppRecorder(app, { nowNs: journal.nowNs, search, onTimedOut });
       this.#recorders.set(app.name, recorder);
       const examiner = new Examiner({ ...context, app, recorder, clock: nodeClock }, this.#etcd, this.#members);
       this.#examiners.set(app.name, examiner);
@@ -70,14 +83,14 @@ export class AppObserver {
     apps.outlastLease = (name, instances, sinceNs, signal) => {
       const { app } = apps.clusterOf(name);
       const recorder = this.#recorders.get(name) as AppRecorder;
-      const seen = { records: recorder.records, isSilentSince: recorder.isSilentSince.bind(recorder) };
+      const seen = { ...recordsOf(recorder), isSilentSince: recorder.isSilentSince.bind(recorder) };
       const note = (text: string): void => journal.note(text);
       return outlastLease({ app, ...seen, instances, sinceNs, signal, note, clock: nodeClock, nowNs: journal.nowNs });
     };
     apps.awaitStepDown = (name, signal) => {
       const { app } = apps.clusterOf(name);
-      const { records } = this.#recorders.get(name) as AppRecorder;
-      return awaitStepDown({ app, records, signal, clock: nodeClock, nowNs: journal.nowNs });
+      const seen = recordsOf(this.#recorders.get(name) as AppRecorder);
+      return awaitStepDown({ app, ...seen, signal, clock: nodeClock, nowNs: journal.nowNs });
     };
     apps.onEvent(({ app, ...event }) => {
       const recorder = this.#recorders.get(app);
@@ -118,6 +131,7 @@ export class AppObserver {
       await examiner.awaitHolders();
       await examiner.endProbes();
       recorder.end();
+      await recorder.caughtUp();
     });
     await Promise.all(finishing);
     for (const calls of this.#calls) {
@@ -188,7 +202,12 @@ export class AppObserver {
   async #awaitExits(app: App, timeoutMs: number, recorder: AppRecorder): Promise<void> {
     const { journal, signal } = this.#context;
     const isOver = (): boolean => unfinished(app, recorder.records).length === 0;
+    await recorder.caughtUp();
     if (!isOver()) journal.note(`waiting up to ${timeoutMs / 1000} s for ${app.name} to exit`);
-    await pollUntil(isOver, { clock: nodeClock, intervalMs: POLL_MS, timeoutMs, signal });
+    await pollRecords(recorder, isOver, { clock: nodeClock, intervalMs: POLL_MS, timeoutMs, signal });
   }
+}
+
+function recordsOf(recorder: AppRecorder): Pick<AppRecorder, "records" | "caughtUp"> {
+  return { records: recorder.records, caughtUp: () => recorder.caughtUp() };
 }

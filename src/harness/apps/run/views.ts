@@ -12,6 +12,7 @@ import { instanceNames } from "../model/app.ts";
 import { recordsOfKind, type View, type ViewChanges, type Writes } from "../model/checks.ts";
 import type { AppContext } from "./context.ts";
 import { type KeyChange, StoreFollower } from "./follower.ts";
+import { pollRecords } from "./poll.ts";
 
 const POLL_MS = 100;
 /** Leaves room in a view for the application's own keys. */
@@ -74,11 +75,17 @@ export class ViewObserver {
 
   /** Call before the instances start. Never rejects: the records say if the keys could not be followed. */
   async follow(): Promise<void> {
+    const { recorder } = this.#context;
     const follower = new StoreFollower({
-      changed: (changes) => this.#apply(changes),
-      listed: (listed) => {
-        const keys = new Set([...this.#store.keys(), ...listed.keys()]);
-        this.#apply([...keys].map((key) => ({ key, value: listed.get(key) ?? null })));
+      changed: (changes) => recorder.inOrder((atNs) => this.#apply(changes, atNs)),
+      listed: (mirror) => {
+        // The mirror goes on changing.
+        const listed = new Map(mirror);
+        recorder.inOrder((atNs) => {
+          const keys = new Set([...this.#store.keys(), ...listed.keys()]);
+          const changes = [...keys].map((key) => ({ key, value: listed.get(key) ?? null }));
+          this.#apply(changes, atNs);
+        });
       },
       failed: (reason) => this.#stopFollowing(reason),
     });
@@ -106,7 +113,7 @@ export class ViewObserver {
 
   /** After the load: compares the views with the store, and records the results. */
   async finish(): Promise<void> {
-    const { recorder, journal, signal } = this.#context;
+    const { recorder, signal } = this.#context;
     const { writes } = this.#settings;
     this.#loadEnded.abort();
     await this.#writing;
@@ -122,20 +129,21 @@ export class ViewObserver {
       const reason = `could not be compared with the store: ${(error as Error).message}`;
       for (const instance of recorder.views.keys()) recorder.add({ kind: "not-compared", instance, reason });
     }
-    for (const [instance, meter] of this.#meters) {
-      meter.finish(journal.nowNs());
-      recorder.add({ kind: "lag-measured", instance, lags: meter.lags, isComplete: meter.isComplete });
-    }
+    recorder.inOrder((atNs) => {
+      for (const meter of this.#meters.values()) meter.finish(atNs);
+    });
+    await recorder.caughtUp();
+    for (const [instance, { lags, isComplete }] of this.#meters)
+      recorder.add({ kind: "lag-measured", instance, lags, isComplete });
   }
 
-  #apply(changes: readonly KeyChange[]): void {
-    const atNs = this.#context.journal.nowNs();
+  #apply(changes: readonly KeyChange[], atNs: number): void {
     for (const { key, value } of changes) {
       if (!this.#store.set(key, value, atNs)) continue;
       for (const meter of this.#meters.values()) meter.storeChanged(key, atNs);
       this.#noteChange(atNs);
     }
-    if (this.#store.size > FOLLOWED_KEYS_MAX)
+    if (this.#follower !== null && this.#store.size > FOLLOWED_KEYS_MAX)
       this.#stopFollowing(`there have been more than ${formatCount(FOLLOWED_KEYS_MAX)}`);
   }
 
@@ -147,10 +155,12 @@ export class ViewObserver {
   }
 
   #stopFollowing(reason: string): void {
-    const { app, journal, signal } = this.#context;
+    const { app, recorder, journal, signal } = this.#context;
     this.#follower?.close();
     this.#follower = null;
-    for (const meter of this.#meters.values()) meter.giveUp(journal.nowNs());
+    recorder.inOrder((atNs) => {
+      for (const meter of this.#meters.values()) meter.giveUp(atNs);
+    });
     if (!signal.aborted) journal.note(`stopped following the keys in the view of ${app.name}: ${reason}`);
   }
 
@@ -199,18 +209,21 @@ export class ViewObserver {
     const first = await this.#list();
     const revision = [...first.values()].reduce((latest, { modRevision }) => Math.max(latest, modRevision), 0);
     await pollUntil(() => this.#follower === null || this.#follower.revision >= revision, polling);
+    await recorder.caughtUp();
     const changes = new Map([...this.#meters.keys()].map((instance) => [instance, this.#changesFor(instance)]));
     const startNs = journal.nowNs();
     const pending = new Map<string, readonly string[]>();
     let last = first;
-    const agreed = await pollUntil(async () => {
+    const haveAgreed = async (): Promise<boolean> => {
+      if (recorder.hasTimedOut("view")) return true;
       last = await this.#list();
       for (const [instance, view] of recorder.views)
         if (view.knownUntilNs(journal.nowNs()) >= startNs)
           pending.set(instance, view.differing(last, pending.get(instance)));
       return recorder.views.size > 0 && [...recorder.views.keys()].every((name) => pending.get(name)?.length === 0);
-    }, polling);
-    return { startNs, first, last, pending, changes, haveAllAgreed: agreed !== null };
+    };
+    const haveAllAgreed = await pollRecords(recorder, haveAgreed, polling);
+    return { startNs, first, last, pending, changes, haveAllAgreed };
   }
 
   #changesFor(instance: string): ViewChanges {
@@ -258,6 +271,7 @@ export class ViewObserver {
 
   #whyNotCompared(view: PrintedView, startNs: number, isStale: boolean): string | null {
     const { prefix, withinMs } = this.#settings;
+    if (this.#context.recorder.hasTimedOut("view")) return "was not compared, because a pattern of `view` timed out";
     if (view.isIncomplete)
       return "printed output that exceeded the limits or could not be read, such as an object as a value";
     // An early answer does not show that the view stayed wrong.

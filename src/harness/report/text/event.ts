@@ -1,5 +1,7 @@
 /** Describes run events for the report's timeline and the terminal. */
+
 import { adminFailureText } from "../../model/admin.ts";
+import { slowPatternText } from "../../model/doubts.ts";
 
 import type { RunEvent } from "../../model/events.ts";
 import { loggedText, refusalText, stopTimeoutText } from "../../model/exit-texts.ts";
@@ -49,6 +51,8 @@ export function eventText(event: RunEvent): string {
         : `the health endpoint of ${event.mismatches.map(({ member }) => member).join(", ")} disagrees with the reads`;
     case "log-unchecked":
       return `the logs are not checked in full: ${event.reason}`;
+    case "pattern-timed-out":
+      return slowPatternText(event);
     case "leases-revoked":
       return `expired leases revoked, from the members' counters: ${formatCounts(event.counts)}`;
     case "relist-started":

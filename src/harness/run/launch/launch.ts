@@ -20,6 +20,7 @@ import { plural } from "../../model/format.ts";
 import { isDeclaredDisposable, isExternal, type Plan } from "../../model/plan.ts";
 import type { MachineEnvironment } from "../../model/samples.ts";
 import { securityLabels } from "../../model/security.ts";
+import { PatternThread } from "../../patterns/thread.ts";
 import { effectiveSettings } from "../../plan/effective-settings.ts";
 import { logPatternsOf } from "../../plan/log-patterns.ts";
 import { CrashReasons } from "../../targets/crash-signature.ts";
@@ -54,6 +55,8 @@ export interface SystemUnderTest {
   readonly apps?: AppDeployment | undefined;
   /** Absent for an external cluster, and if nothing records what it finds. */
   readonly logs?: LogWatch | undefined;
+  /** Searches the logs and the output of the applications. Absent for an external cluster. */
+  readonly patterns?: PatternThread | undefined;
   /** The network for connections to the members' `clientEndpoint`. */
   readonly network: StreamNetwork;
   /** What `network` was made with, if it speaks TLS. */
@@ -89,17 +92,20 @@ export async function launchMembers(
   plan: Plan,
   folder: string,
   prng: Prng,
+  signal: AbortSignal,
   journal?: Journal,
   logRecorder: LogRecorder | undefined = journal,
 ): Promise<SystemUnderTest> {
   const onBroken = (reason: string): void => journal?.record({ atNs: journal.nowNs(), kind: "harness-broke", reason });
   const { cluster, apps, machine, runsAs } = await runtime.launch(folder, prng.uint32(), { onBroken });
   if (journal !== undefined) recordMembers(cluster, folder, journal);
+  const thread = new PatternThread(signal, onBroken);
   const label = labelWithOrigin(runtime.label, runtime.identity);
   return {
     cluster,
     apps,
-    logs: logRecorder && watchLogs(cluster, plan, folder, logRecorder),
+    patterns: thread,
+    logs: logRecorder && watchLogs(cluster, plan, folder, thread, logRecorder),
     network: networkOf(cluster.tls),
     tls: cluster.tls,
     plan,
@@ -111,11 +117,18 @@ export async function launchMembers(
   };
 }
 
-function watchLogs(cluster: LaunchedCluster, plan: Plan, folder: string, { nowNs, record }: LogRecorder): LogWatch {
+function watchLogs(
+  cluster: LaunchedCluster,
+  plan: Plan,
+  folder: string,
+  thread: PatternThread,
+  { nowNs, record }: LogRecorder,
+): LogWatch {
   const files = new Map(allProcessNames(cluster).map((name) => [name, memberLogFile(folder, name)]));
   const whyIncomplete = (member: string): string | null => cluster.whyLogIncomplete?.(member) ?? null;
   const { logsOnlyProblems } = effectiveSettings(plan);
-  const logs = new LogWatch({ files, whyIncomplete, patterns: logPatternsOf(plan), logsOnlyProblems, nowNs, record });
+  const patterns = logPatternsOf(plan);
+  const logs = new LogWatch({ files, whyIncomplete, patterns, thread, logsOnlyProblems, nowNs, record });
   for (const role of cluster.roles?.values() ?? [cluster])
     for (const { name, pid } of role.members) if (pid !== null) logs.expectLog(name);
   cluster.onStart((member) => logs.expectLog(member));

@@ -47,7 +47,7 @@ export function withClusters<Result>(
   const running: SystemUnderTest[] = [];
   const open = async ({ plan, via, folder, prng = new Prng(plan.seed), journal, logRecorder }: ClusterTarget) => {
     const subject = await ("launch" in via
-      ? launchMembers(via, plan, folder, prng, journal, logRecorder)
+      ? launchMembers(via, plan, folder, prng, interruption.signal, journal, logRecorder)
       : connectMembers(via, plan, folder, prng));
     running.push(subject);
     const { launched } = subject.cluster;
@@ -67,13 +67,17 @@ export function withClusters<Result>(
   const kill = (): void => {
     for (const { apps } of running) apps?.killAll();
     for (const { cluster } of running) cluster.killAll();
+    for (const { patterns } of running) void patterns?.close();
   };
   return unlessForced(own(), interruption, { kill });
 }
 
 /** The applications stop first, while they can still release their leases. */
-async function stop({ apps, cluster, logs }: SystemUnderTest): Promise<void> {
-  await (apps?.close() ?? Promise.resolve()).finally(() => cluster.stop()).finally(() => logs?.finish());
+async function stop({ apps, cluster, logs, patterns }: SystemUnderTest): Promise<void> {
+  await (apps?.close() ?? Promise.resolve())
+    .finally(() => cluster.stop())
+    .finally(() => logs?.finish())
+    .finally(() => patterns?.close());
 }
 
 /** Like `Promise.all`, but waits for every promise before it rejects, so that no work continues unobserved. */

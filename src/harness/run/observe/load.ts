@@ -35,6 +35,7 @@ import { formatCount, formatDuration, formatRate } from "../../model/format.ts";
 import { isExternal, isIdle, type Phase, type Plan, type PlannedFault, roleOf, SNAPSHOT } from "../../model/plan.ts";
 import { isRaftGroup } from "../../model/roles.ts";
 import { declares, traitsOf } from "../../model/store-traits.ts";
+import type { PatternThread } from "../../patterns/thread.ts";
 import { requestTimeoutMsOf } from "../../plan/effective-settings.ts";
 import { Availability } from "../../policy/availability.ts";
 import type { Registry } from "../../registry.ts";
@@ -68,6 +69,8 @@ export interface LoadContext {
   readonly cluster: Cluster;
   /** They are started just before the first phase. */
   readonly apps?: Applications | undefined;
+  /** Absent for an external cluster, which has no applications. */
+  readonly patterns?: PatternThread | undefined;
   /** Absent if the members' logs are not searched. */
   readonly logs?: LogWatch | undefined;
   /** The network used to dial each member's `clientEndpoint`. */
@@ -173,7 +176,7 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
   const runs: PhaseRun[] = [];
   const host = new HostMeter(context);
   let display: NodeJS.Timeout | undefined;
-  const observer = context.apps && new AppObserver({ ...context, apps: context.apps, prng: prng.fork() });
+  const observer = observerOf(context);
   try {
     driver = await LoadDriver.open({
       members: cluster.members.map(loadMember),
@@ -216,6 +219,13 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
     driver?.close();
     context.progress.end();
   }
+}
+
+function observerOf(context: LoadContext): AppObserver | undefined {
+  const { apps, patterns, prng } = context;
+  if (apps === undefined) return undefined;
+  assert(patterns !== undefined, "applications run beside a launched cluster");
+  return new AppObserver({ ...context, apps, patterns, prng: prng.fork() });
 }
 
 /** Takes the last readings, and records the restarts that they show if the plan checks for them. */

@@ -7,12 +7,12 @@ import { stripVTControlCharacters } from "node:util";
 import type { RunEvent } from "../../model/events.ts";
 import { siteOf } from "../../model/failure.ts";
 import { DUMP_START } from "../../model/goroutine-dump.ts";
+import type { PatternThread } from "../../patterns/thread.ts";
 import { misreadEscapes } from "../../plan/log-patterns.ts";
 import { redact } from "../../secrets/known.ts";
 import type { LogCut } from "../../stored/epochs/log-trimmer.ts";
 import { isLogEntry } from "../../targets/log-lines.ts";
 import { type SanitizerReport, SanitizerReports } from "../../targets/sanitizer-reports.ts";
-import { LogPatterns } from "./log-patterns.ts";
 
 const READ_INTERVAL_MS = 250;
 /** The load generator shares this thread, so it gets a turn after each chunk. */
@@ -30,19 +30,17 @@ interface LogWatchOptions {
   /** Why a log that is a copy may lack lines, or null. Default: none does. */
   readonly whyIncomplete?: (member: string) => string | null;
   readonly patterns: readonly string[];
+  readonly thread: Pick<PatternThread, "search">;
   /** Whether the store is set to log only its problems, so that an empty log shows that it had none. */
   readonly logsOnlyProblems?: boolean;
   readonly nowNs: () => number;
   readonly record: (event: RunEvent) => void;
-  /** For one pattern on one chunk. Default: that of `LogPatterns`. */
-  readonly patternTimeoutMs?: number;
 }
 
 /** Records the first occurrence of each signature. The creator must call `finish`. */
 export class LogWatch {
   readonly #options: LogWatchOptions;
   readonly #logs: readonly FollowedLog[];
-  readonly #patterns: LogPatterns;
   readonly #chunk = Buffer.allocUnsafe(CHUNK_BYTES);
   /** The signatures so far, by what has found them. */
   readonly #seen = new Map<string, Set<string>>();
@@ -55,8 +53,6 @@ export class LogWatch {
   constructor(options: LogWatchOptions) {
     this.#options = options;
     this.#logs = [...options.files].map(([member, file]) => new FollowedLog(member, file));
-    const onSlow = (pattern: string): void => this.#doubt(`the pattern ${pattern} of failOnLog is too slow`);
-    this.#patterns = new LogPatterns(options.patterns, onSlow, options.patternTimeoutMs);
     this.#following = this.#follow();
   }
 
@@ -91,7 +87,7 @@ export class LogWatch {
     await this.#following;
     await this.#catchUp();
     for (const log of this.#logs) {
-      this.#search(log, [log.lastLine]);
+      await this.#search(log, [log.lastLine]);
       this.#addReports(log, log.reports.end());
       const reason = this.#options.whyIncomplete?.(log.member) ?? null;
       if (reason !== null) this.#doubt(`${log.member}'s log could not be copied (${reason})`);
@@ -126,7 +122,7 @@ export class LogWatch {
       try {
         while (this.#trimming !== null) await this.#trimming;
         for (let chunks = Math.ceil(log.unreadBytes() / CHUNK_BYTES); chunks > 0; chunks--) {
-          this.#search(log, log.read(this.#chunk));
+          await this.#search(log, log.read(this.#chunk));
           if (chunks > 1) await nextTurn();
           while (this.#trimming !== null) await this.#trimming;
         }
@@ -135,14 +131,25 @@ export class LogWatch {
       }
   }
 
-  #search(log: FollowedLog, written: readonly string[]): void {
+  /** The next chunk waits for this one, so the backlog of a slow pattern stays in the file. */
+  async #search(log: FollowedLog, written: readonly string[]): Promise<void> {
     const lines = log
       .withoutDump(written)
       .map((line) => (line.includes("\x1b") ? stripVTControlCharacters(line) : line));
     for (const line of lines) this.#addReports(log, log.reports.add(line));
-    // A secret is redacted first, because it would not be recognized without its digits.
-    for (const { pattern, text, line } of this.#patterns.matchesIn(lines))
-      this.#add(log, `the pattern ${pattern}`, siteOf(printable(redact(text)).trim() || pattern), [line]);
+    const { patterns, thread } = this.#options;
+    const searches = patterns.map((source) => ({ patterns: [{ key: "failOnLog", source }], lines }));
+    const found = await thread.search({ searches, spanMs: 0 });
+    for (const [index, { matches, searched, timedOut }] of found.entries()) {
+      const pattern = patterns[index] as string;
+      // A secret is redacted first, because it would not be recognized without its digits.
+      for (const [line, { text }] of matches)
+        this.#add(log, `the pattern ${pattern}`, siteOf(printable(redact(text)).trim() || pattern), [
+          lines[line] as string,
+        ]);
+      if (timedOut.length > 0) this.#doubt(`the pattern ${pattern} of failOnLog is too slow`);
+      else if (searched < lines.length) this.#doubt("the search for the patterns of failOnLog was cut short");
+    }
   }
 
   #addReports(log: FollowedLog, reports: readonly SanitizerReport[]): void {

@@ -7,6 +7,7 @@ import type { RunChecksOptions } from "../../../../src/harness/checks/run-checks
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import type { CheckResult } from "../../../../src/harness/model/verdict.ts";
 import { checkSome } from "../../checks/check-one.ts";
+import { INLINE } from "../../patterns/inline.ts";
 
 /** A time in seconds, an instance, and a line that it prints or something that happens to it. */
 export type Step = readonly [seconds: number, instance: string, what: string | object];
@@ -46,7 +47,7 @@ export function recorded(steps: readonly Step[], scenario: Scenario = {}): NonNu
   const leads = { ...LEADS, ...scenario.leads };
   const app = { name: "w", command: ["w"], count: 3, restart: "always", leads, ...scenario.app } as App;
   let nowNs = 0;
-  const recorder = new AppRecorder(app, () => nowNs, { ...APP_LIMITS, ...scenario.limits });
+  const recorder = new AppRecorder(app, { ...INLINE, nowNs: () => nowNs }, { ...APP_LIMITS, ...scenario.limits });
   for (const instance of "abc") recorder.add({ kind: "started", instance });
   for (const [seconds, instance, what] of steps) {
     nowNs = seconds * 1e9;

@@ -4,16 +4,19 @@ import { test } from "node:test";
 import { LagMeter } from "../../../../src/harness/apps/history/lag.ts";
 import { StoredKeys } from "../../../../src/harness/apps/history/stored-keys.ts";
 import { PrintedView } from "../../../../src/harness/apps/history/view.ts";
+import { viewMatchOf } from "../../patterns/inline.ts";
+
+const VIEW = { prefix: "k", put: "(?<key>k)(?<value>.)", withinMs: 1 };
 
 /** One step a second: `s1` stores the value 1, `v1` shows it, `r` restarts the instance, and `x` loses its output. */
 function lagsOf(steps: string): string[] {
-  const view = new PrintedView({ prefix: "k", put: "(?<key>k)(?<value>.)", withinMs: 1 }, 10);
+  const view = new PrintedView(VIEW, 10);
   const store = new StoredKeys();
   const meter = new LagMeter(view, store, { perKey: 4, unmatched: 100, lags: 3 });
   let atNs = 0;
   for (const [action, value = ""] of steps.split(" ")) {
     if (action === "s" && store.set("k", value, atNs)) meter.storeChanged("k", atNs);
-    if (action === "v") view.read(`k${value}`, atNs);
+    if (action === "v") view.read(viewMatchOf(VIEW, `k${value}`), atNs);
     if (action === "r") view.restart(atNs);
     if (action === "x") view.isIncomplete = true;
     atNs += 1e9;
@@ -61,7 +64,7 @@ test("a change that is undone, or that a view cannot show, is not a lasting one"
 
 test("for the metric, a view also lags until it is first reported, and until a probe shows a change", () => {
   const waitsOf = (isProbed: boolean, report: (view: PrintedView) => void) => {
-    const view = new PrintedView({ prefix: "k", put: "(?<key>k)(?<value>.)", withinMs: 1 }, 10, isProbed);
+    const view = new PrintedView(VIEW, 10, isProbed);
     const store = new StoredKeys();
     const meter = new LagMeter(view, store);
     view.restart(0);
@@ -70,7 +73,7 @@ test("for the metric, a view also lags until it is first reported, and until a p
     report(view);
     store.set("k", "1", 4e9);
     meter.storeChanged("k", 4e9);
-    if (isProbed) view.readProbe(["k1"], 8e9, 8.1e9);
+    if (isProbed) view.readProbe([viewMatchOf(VIEW, "k1")], 8e9, 8.1e9);
     meter.finish(9e9);
     return meter.waits;
   };
@@ -78,9 +81,13 @@ test("for the metric, a view also lags until it is first reported, and until a p
     waitsOf(false, () => undefined),
     [{ startNs: 1, endNs: 9e9, isUnended: true }],
   );
-  deepEqual(waitsOf(false, (view) => view.read("k0", 2e9)).at(-1), { startNs: 4e9, endNs: 9e9, isUnended: true });
+  deepEqual(waitsOf(false, (view) => view.read(viewMatchOf(VIEW, "k0"), 2e9)).at(-1), {
+    startNs: 4e9,
+    endNs: 9e9,
+    isUnended: true,
+  });
   deepEqual(
-    waitsOf(true, (view) => view.readProbe(["k0"], 1.9e9, 2e9)),
+    waitsOf(true, (view) => view.readProbe([viewMatchOf(VIEW, "k0")], 1.9e9, 2e9)),
     [
       { startNs: 1, endNs: 2e9 },
       { startNs: 4e9, endNs: 8.1e9 },

@@ -1,9 +1,11 @@
 /** Reading an application's output: lines, limits, the current holder and the printed view. */
+
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { LineSplitter } from "../../../../src/harness/apps/history/lines.ts";
 import { AppRecorder } from "../../../../src/harness/apps/history/recorder.ts";
 import { type Listing, PrintedView, shortValue } from "../../../../src/harness/apps/history/view.ts";
+import { INLINE, viewMatchOf } from "../../patterns/inline.ts";
 
 test("lines are the same wherever the chunks end, also inside a character", () => {
   const bytes = Buffer.from("één\r\n\ntwo\nrest");
@@ -27,7 +29,7 @@ test("the tail of a discarded line is never taken for a line, and the next line 
 test("the holder is the latest to acquire that is neither frozen nor gone", () => {
   let nowNs = 0;
   const leads = { from: "^up", until: "^down", withinMs: 1, outputDelayMs: 0 };
-  const recorder = new AppRecorder({ name: "w", leads }, () => nowNs++);
+  const recorder = new AppRecorder({ name: "w", leads }, { ...INLINE, nowNs: () => nowNs++ });
   const holders = [
     () => recorder.output("a", Buffer.from("up\u001b[2J\n")),
     () => recorder.output("b", Buffer.from("up\n")),
@@ -54,7 +56,7 @@ const VIEW = {
 
 function viewOf(...lines: string[]): PrintedView {
   const view = new PrintedView(VIEW, 3);
-  for (const line of lines) view.read(line, 0);
+  for (const line of lines) view.read(viewMatchOf(VIEW, line), 0);
   return view;
 }
 

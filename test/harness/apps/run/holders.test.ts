@@ -31,7 +31,12 @@ test("a long history is read less often", async (t) => {
 
 test("the phase after a pause waits until the former holder has stepped down or is clearly late", async () => {
   const rig = new Rig({ leads: LEADS });
-  const resumed = { ...rig.context, records: rig.recorder.records, nowNs: rig.context.journal.nowNs };
+  const resumed = {
+    ...rig.context,
+    records: rig.recorder.records,
+    caughtUp: () => rig.recorder.caughtUp(),
+    nowNs: rig.context.journal.nowNs,
+  };
   for (const instance of [FIRST, SECOND]) rig.print(instance, "leading");
   await rig.time.run(awaitStepDown(resumed));
   equal(rig.time.clock.nowMs, 4500);
@@ -60,7 +65,11 @@ async function cutOff(...reactions: ("leading" | "following" | "fails" | "exits"
       else recorder.add({ kind: "exited", instance: FIRST, code: 1, signal: null, planned: false });
     }
   };
-  const seen = { records: recorder.records, isSilentSince: recorder.isSilentSince.bind(recorder) };
+  const seen = {
+    records: recorder.records,
+    caughtUp: () => recorder.caughtUp(),
+    isSilentSince: recorder.isSilentSince.bind(recorder),
+  };
   const fault = { ...context, ...seen, instances: [FIRST], sinceNs: nowNs(), nowNs, note };
   await time.run(Promise.all([outlastLease(fault), react()]));
 }

@@ -1,4 +1,5 @@
 /** An application of two scripted instances in logical time, from its plan to the result of a check. */
+
 import { AppRecorder } from "../../../../src/harness/apps/history/recorder.ts";
 import { type App, instanceNames } from "../../../../src/harness/apps/model/app.ts";
 import type { AppContext } from "../../../../src/harness/apps/run/context.ts";
@@ -10,6 +11,7 @@ import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { APP_RECORD } from "../../../../src/harness/stored/formats/events.ts";
 import { LogicalTime } from "../../../client/logical-network.ts";
 import { checkOne } from "../../checks/check-one.ts";
+import { INLINE } from "../../patterns/inline.ts";
 
 export const FIRST = "w-n1";
 export const SECOND = "w-n2";
@@ -34,7 +36,7 @@ export class Rig {
     const app = parsePlan(JSON.stringify(plan), "a.yaml", () => 1, BUILT_IN).apps?.[0] as App;
     const nowNs = (): number => time.clock.nowMs * 1e6;
     this.time = time;
-    this.recorder = new AppRecorder(app, nowNs);
+    this.recorder = new AppRecorder(app, { ...INLINE, nowNs });
     this.context = {
       app,
       recorder: this.recorder,

@@ -45,7 +45,7 @@ async function healsAt(
   const app = { name: "a", count: 2, leads: { outputDelayMs: 500 }, ...settings };
   const times = { sinceNs: 1e9, nowNs: () => nowMs * 1e6, clock, signal };
   const callbacks = { note: () => undefined, isSilentSince: () => false };
-  await outlastLease({ app, records, instances: ["a-n1"], ...callbacks, ...times } as never);
+  await outlastLease({ app, records, caughtUp: async () => {}, instances: ["a-n1"], ...callbacks, ...times } as never);
   return nowMs / 1000;
 }
 

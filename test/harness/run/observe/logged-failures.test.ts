@@ -1,23 +1,28 @@
 /** How a run follows its members' logs for the failures that they report. */
+
 import assert from "node:assert/strict";
 import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
+import { Budgets } from "../../../../src/harness/patterns/budgets.ts";
+import type { Batch } from "../../../../src/harness/patterns/search.ts";
 import { LogWatch, SIGNATURES_MAX } from "../../../../src/harness/run/observe/logged-failures.ts";
 import { addSecrets } from "../../../../src/harness/secrets/known.ts";
 import { LogTrimmer } from "../../../../src/harness/stored/epochs/log-trimmer.ts";
 import { eventually, temporaryDirectory } from "../../cluster/support.ts";
+import { searchInline, UNLIMITED } from "../../patterns/inline.ts";
 
 const overflowIn = (file: string): string => `${file}:1:2: runtime error: signed integer overflow: 1 + 2\n`;
 
-function watch(t: TestContext, patterns: readonly string[] = [], patternTimeoutMs = 60_000) {
+function watch(t: TestContext, patterns: readonly string[] = [], limit = UNLIMITED) {
   const folder = temporaryDirectory(t);
   mkdirSync(join(folder, "logs"));
   const file = join(folder, "logs", "n1.log");
   const files = new Map(Object.entries({ n1: file, spare: join(folder, "spare.log") }));
   const events: RunEvent[] = [];
-  const logs = new LogWatch({ files, patterns, patternTimeoutMs, nowNs: () => 0, record: (one) => events.push(one) });
+  const thread = { search: async (batch: Batch) => searchInline(batch, limit) };
+  const logs = new LogWatch({ files, patterns, thread, nowNs: () => 0, record: (one) => events.push(one) });
   const finish = async (): Promise<readonly string[]> => {
     await logs.finish();
     return events.map((event) => event.signature ?? event.reason);
@@ -60,7 +65,8 @@ test("a pattern with too many signatures is a doubt, and hides no report", async
 });
 
 test("a pattern that backtracks for ever is given up with a doubt", async (t) => {
-  const { file, finish } = watch(t, ["^(a+)+b"], 20);
+  const budgets = new Budgets({ cpuMs: () => performance.now(), idleMs: () => 0 }, 20);
+  const { file, finish } = watch(t, ["^(a+)+b"], (id, lines, work) => budgets.spend(id, lines, 0, work));
   writeFileSync(file, `${"a".repeat(100)}\nWARNING: DATA RACE\n`);
   assert.deepEqual(await finish(), ["the pattern ^(a+)+b of failOnLog is too slow", "data race"]);
 });
