@@ -315,7 +315,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/etcd/backup/file.ts",
     "src/etcd/restore",
   ],
-  "src/toxiproxy": ["src/base", "src/env", "src/env/node"],
+  "src/toxiproxy": ["src/base", "src/env", "src/env/node", "src/bundle"],
   "src/harness/model": [],
   "src/harness/policy": ["src/base", "src/harness/model"],
   "src/harness/secrets": ["src/base", "src/harness/host", "src/harness/model"],
@@ -810,7 +810,7 @@ test("only the upgrade of stored files searches a result's sentences for words",
 
 test("no file is dead: each is an entry point or imported by another", () => {
   const entries =
-    /^src\/(main|index|(etcd|mutants|etcdctl)\/(main|entry)|client\/node|(action|toxiproxy)\/main|.*\/(stamp|schemas)-main|bundle\/(\w+-main|prelude))\.ts$/;
+    /^src\/(main|index|(etcd|mutants|etcdctl|toxiproxy)\/(main|entry)|client\/node|action\/main|.*\/(stamp|schemas)-main|bundle\/(\w+-main|prelude))\.ts$/;
   const used = new Set<string>();
   for (const file of [...files, ...sourceFiles("test")])
     for (const s of file.imports) if (s.startsWith(".")) used.add(target(file, s));
@@ -821,7 +821,7 @@ test("no file is dead: each is an entry point or imported by another", () => {
 test("every program ends through env/node/exit.ts, and nothing else imports it", () => {
   const importers = files.filter((file) => file.imports.some((one) => target(file, one) === "src/env/node/exit.ts"));
   // The other files named main.ts only start the bundle of an entry.ts, or run in a browser.
-  const programs = /^src\/((action\/|toxiproxy\/)?main|.*-main|\w+\/entry|etcd\/server\/process)\.ts$/;
+  const programs = /^src\/((action\/)?main|.*-main|\w+\/entry|etcd\/server\/process)\.ts$/;
   assert.deepEqual(
     importers.map(({ path }) => path),
     files.map(({ path }) => path).filter((path) => programs.test(path)),

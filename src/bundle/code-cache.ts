@@ -15,7 +15,7 @@ export function writeCodeCache(bundle: string): void {
   const script = new Script(source.toString("latin1"), { filename: bundle });
   setFlagsFromString("--lazy");
   // faultline calls few of its bundle's functions, so that cache has only those that run while the harness is loaded.
-  if (isHarness) (runCompiled(script, SHARED) as Entries).library();
+  if (isHarness) (runCompiled(script.runInThisContext(), SHARED) as Entries).library();
   const cachedData = script.createCachedData();
   const checksum = Buffer.alloc(CHECKSUM_BYTES);
   checksum.writeUInt32LE(checksumOf(source, cachedData));

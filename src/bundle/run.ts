@@ -8,7 +8,7 @@ import type { Script } from "node:vm";
 const fs = process.getBuiltinModule("node:fs");
 
 /** The programs that are bundled. Except for faultline, each is a folder of src/ with an entry.ts. */
-export const PROGRAMS = ["etcd", "etcdctl", "mutants", "faultline"] as const;
+export const PROGRAMS = ["etcd", "etcdctl", "mutants", "toxiproxy", "faultline"] as const;
 export type Program = (typeof PROGRAMS)[number];
 
 /** A cache file starts with a CRC-32 of the bundle and of the rest of the file. */
@@ -47,11 +47,19 @@ export function checksumOf(source: Uint8Array, cachedData: Uint8Array): number {
 
 /** Returns the exports of the program's entry module. */
 export function runBundle(program: Program, shared: SharedModules = {}): unknown {
-  return runCompiled(compileBundle(bundleFile(program)), shared);
+  const file = bundleFile(program);
+  // Node's own modules belong to the main context.
+  const isMainContext = Object.getPrototypeOf(fs) === Object.prototype;
+  if (isMainContext) return runCompiled(compileBundle(file).runInThisContext(), shared);
+  // Jest and vitest's vm pools load a test's modules into a context of its own, with its own `Error` and `process.env`.
+  // A script cannot be run there from within, so the bundle does without its cache.
+  const url = process.getBuiltinModule("node:url").pathToFileURL(file);
+  // biome-ignore lint/security/noGlobalEval: the code is this package's own.
+  return runCompiled(globalThis.eval(`${fs.readFileSync(file, "latin1")}\n//# sourceURL=${url}`), shared);
 }
 
-/** Runs the script of a bundle, and returns the exports of its entry module. */
-export function runCompiled(script: Script, shared: SharedModules): unknown {
+/** Calls the function that a bundle's script evaluates to, and returns the exports of its entry module. */
+export function runCompiled(start: (require: NodeJS.Require, host: Host) => void, shared: SharedModules): unknown {
   const { createRequire } = process.getBuiltinModule("node:module");
   const require = createRequire(import.meta.url);
   const host: Host = {
@@ -69,7 +77,7 @@ export function runCompiled(script: Script, shared: SharedModules): unknown {
     if (folder === undefined) throw new Error(`Cannot find package '${name}'`);
     return fs.realpathSync.native(`${folder}/${name}`);
   };
-  script.runInThisContext()(require, host);
+  start(require, host);
   return host.exports;
 }
 

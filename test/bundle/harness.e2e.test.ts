@@ -47,7 +47,7 @@ export default { workloads: [provoke] };
 `;
 const ALL_SHARED = /^shared: true true true true$/m;
 
-/** A preload that prints each script of a dist folder that V8 has compiled, whether as a module or not. */
+/** A preload that prints each script that V8 has compiled, whether as a module or not. */
 const LIST_SCRIPTS = `
 import { Session } from "node:inspector";
 const session = new Session();
@@ -187,4 +187,29 @@ test("the stack trace of the library's error names its function, a readable line
   const [, file = "", line] = /^PlanError: .*\n +at validateOptions \((.*):(\d+):\d+\)\n/.exec(stdout) ?? [];
   assert.match(readFileSync(file, "utf8").split("\n")[Number(line) - 1] ?? "", /throw new PlanError\(/);
   assert.match(stdout, /^ +at caller /m);
+});
+
+test("the library's errors belong to the context into which a test runner has loaded it", () => {
+  const source = `
+    import { readFileSync } from "node:fs";
+    import { dirname } from "node:path";
+    import { fileURLToPath } from "node:url";
+    import vm from "node:vm";
+    const context = vm.createContext();
+    const own = vm.runInContext("globalThis", context);
+    for (const name of Object.getOwnPropertyNames(globalThis))
+      if (!(name in own)) Object.defineProperty(own, name, { get: () => globalThis[name] });
+    const modules = new Map();
+    const load = (url) => modules.getOrInsertComputed(url, () => {
+      const path = fileURLToPath(url);
+      const initializeImportMeta = (meta) => Object.assign(meta, { url, dirname: dirname(path) });
+      return new vm.SourceTextModule(readFileSync(path, "utf8"), { context, identifier: url, initializeImportMeta });
+    });
+    const index = load(import.meta.resolve("faultline"));
+    await index.link((name, { identifier }) => load(new URL(name, identifier).href));
+    await index.evaluate();
+    await index.namespace.loadPlan("absent").catch((error) => console.log(error instanceof own.Error && error.stack));
+  `;
+  const { stdout } = node("--experimental-vm-modules", "--input-type=module", "-e", source);
+  assert.match(stdout, /^PlanError: absent: no such plan.*\/faultline\.bundle\.js:\d+/s);
 });

@@ -118,7 +118,7 @@ test("the package has the Go files with which it builds etcd", () => {
 test("the package has the server's code cache, but not that of the mutants", () => {
   const files = readdirSync(join(project, "node_modules/faultline/dist/src/bundle"));
   const cached = new Set(files.filter((name) => name.endsWith(".cache")).map((name) => name.split(".")[0]));
-  assert.deepEqual([...cached].sort(), ["etcd", "etcdctl"]);
+  assert.deepEqual([...cached].sort(), ["etcd", "etcdctl", "toxiproxy"]);
 });
 
 test("the three programs start", () => {
