@@ -16,7 +16,7 @@ interface OptionUse {
   readonly commands: string[];
 }
 
-const COMMANDS = await loadCommands();
+export const COMMANDS = await loadCommands();
 const USES = optionUses();
 
 /** The commands that the help lists, by their full names, with subcommands in place of their parent. */
