@@ -1,5 +1,6 @@
 /**
- * The package's entry point: the library, and what plugins are written with. See docs/guide/extending.md.
+ * The package's entry point: the library, and what plugins are written with. See library.md and extending.md
+ * in docs/guide.
  */
 // biome-ignore-all lint/performance/noBarrelFile: this is the public API; no file in src imports it.
 
@@ -28,12 +29,8 @@ export type { HistoryFormat } from "./harness/stored/import/formats.ts";
 export { etcdFlags } from "./harness/targets/command-line.ts";
 export type { MemberSettings, ServerBuild, TargetKind } from "./harness/targets/target.ts";
 export {
-  type FaultHandle,
   type LaunchOptions,
   launchCluster,
-  type TestClient,
-  type TestCluster,
-  type TestMember,
 } from "./library/cluster.ts";
 export type { FaultInput, PhaseInput, PlanInput, TopologyInput } from "./library/plan-input.ts";
 export type { FaultRequest } from "./library/plan-types.ts";
@@ -47,3 +44,5 @@ export {
   type RunResult,
   run,
 } from "./library/run.ts";
+export type { FaultHandle, TestClient, TestCluster, TestMember } from "./library/test-cluster.ts";
+export type { EventTimes, TestResult } from "./library/test-events.ts";

@@ -510,6 +510,8 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   "src/mutants/gofail-endpoint.ts": ["src/mutants"],
   "src/library": [
     "src/base",
+    "src/env",
+    "src/harness/cluster",
     "src/harness/history",
     "src/harness/stored",
     "src/harness/model",

@@ -8,7 +8,7 @@ export function writeDocumentedFiles(folder: string): readonly string[] {
   return readPages()
     .flatMap(({ blocks }) => blocks)
     .flatMap(({ text }) => {
-      const name = /^(?:\/\/|#) ([\w.-]+\.(?:mjs|yaml))\n/.exec(text)?.[1];
+      const name = /^(?:\/\/|#) ([\w.-]+\.(?:mjs|ts|yaml))\n/.exec(text)?.[1];
       if (name === undefined) return [];
       writeFileSync(join(folder, name), `${text}\n`);
       return [name];

@@ -107,7 +107,7 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = 
         ]),
       ),
   },
-  "docs/guide/extending.md": {
+  "docs/guide/library.md": {
     "launch-faults": () => faultList(affectsLaunch),
   },
   "docs/reference/faults.md": {

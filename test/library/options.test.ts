@@ -15,6 +15,17 @@ test("unknown and invalid options are named", async () => {
   await refused(check(undefined as never), /^check: /);
 });
 
+test("a cluster's thresholds are validated before the launch, for any interval that a fault may get", async () => {
+  const launching = (text: string) => launchCluster({ thresholds: [text] });
+  await refused(
+    launching("client.failover.call-erors < 1%"),
+    /^launchCluster: .*did you mean client\.failover\.call-errors/,
+  );
+  await refused(launching("put.run.p99 < 1s"), /unknown metric "put\.run\.p99"/);
+  await refused(launching("client.run.view-lag < 1s"), /needs an application with `view`/);
+  await refused(launchCluster({ thresholds: ["client.run.call-max < 1s"], report: false }), /report: false/);
+});
+
 test("a loaded plan takes no overrides, which would otherwise be ignored", async () => {
   await refused(run(await loadPlan("short"), { thresholds: ["put.run.p99 < 1ms"] }), /"thresholds"/);
 });

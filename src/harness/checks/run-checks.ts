@@ -10,6 +10,7 @@ import { deniedChecks, loggedFailures, type RunEvent, whyUnverified } from "../m
 import { formatCount, plural } from "../model/format.ts";
 import { outsideKills } from "../model/outside-kills.ts";
 import type { WindowSummary } from "../model/samples.ts";
+import { testEvidence } from "../model/tests.ts";
 import type { Checked, CheckResult, Verdict, VerdictKind } from "../model/verdict.ts";
 import { Analysis, type AnalysisOptions, compareWithModel } from "./analysis.ts";
 import { type Budget, DEFAULT_STEPS } from "./budget.ts";
@@ -229,6 +230,7 @@ export function verdictOf(
       ...(options.doubts ?? []).map((text): Doubt => ({ cause: "harness-failed", text })),
       ...records.events.flatMap((event) => doubtOf(event, records.events, options.liveness)),
     ],
+    tests: testEvidence(records.events),
     isUnobserved: checks.length === 0 && (options.apps?.planned.length ?? 0) > 0,
   });
 }

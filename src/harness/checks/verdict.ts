@@ -18,6 +18,7 @@ import {
 import { type OutsideKill, outsideKillWarnings } from "../model/outside-kills.ts";
 import type { CheckName } from "../model/plan.ts";
 import { deviationNote, type HasTraits, traitsField, traitsOf } from "../model/store-traits.ts";
+import { passedTestsText } from "../model/tests.ts";
 import type { CheckResult, StalenessSummary, UnresponsivePhase, Verdict, VerdictKind } from "../model/verdict.ts";
 import { doubtBesideFindings } from "../policy/accepted-doubts.ts";
 import { harmOfAnomaly } from "../policy/anomaly-classes.ts";
@@ -54,6 +55,8 @@ export interface VerdictInput extends HasTraits {
   readonly liveness?: readonly Evidence[];
   /** The run only hosted the user's own clients, so liveness is all that it can show. */
   readonly isUnobserved?: boolean;
+  /** The results of the user's tests that used the cluster. Default: none. */
+  readonly tests?: readonly Evidence[];
 }
 
 /** The worst verdict: `invalid`, then `unknown`, then `valid`. An empty list is `unknown`. */
@@ -81,6 +84,7 @@ export function combine(input: VerdictInput): Verdict {
       ...(input.logged ?? []).map(loggedEvidence),
       ...checksByHarm(checks).flatMap((result) => checkEvidence(result, harmOfCheck(result, checks))),
       ...(input.liveness ?? []),
+      ...(input.tests ?? []),
       ...declaredEvidence(input),
       ...leftOutEvidence(input),
     ],
@@ -219,9 +223,7 @@ function decided(
     ofApps.length > 0 && isStoreAtFault ? "The store failed" : "",
     ...(reasons[0] === others[0] ? [other, ...violations] : [...violations, other]),
     status === "INCONCLUSIVE" ? naming("Inconclusive checks", "unknown") : "",
-    status === "PASS"
-      ? naming("All checks passed", "valid") || "The cluster served afterwards; no requests were checked"
-      : "",
+    status === "PASS" ? naming("All checks passed", "valid") || passedTestsText(outcome) : "",
   ];
   return { outcome, headline: sentences.filter((text) => text !== "").join(". "), exitCode };
 }

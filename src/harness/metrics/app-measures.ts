@@ -24,7 +24,10 @@ export type AppMeasureName =
 /** The fields of a measure that only an application with this setting has. */
 export function needing(setting: "command" | "view" | "leads"): Pick<Measure, "isPlanned" | "needs"> {
   return {
-    isPlanned: ({ plan, what }) => plan.apps?.find(({ name }) => name === what)?.[setting] !== undefined,
+    isPlanned: ({ plan, what }) =>
+      // A test's own clients stand for a command.
+      (setting === "command" && plan.isOfTest === true) ||
+      plan.apps?.find(({ name }) => name === what)?.[setting] !== undefined,
     needs: `an application with \`${setting}\``,
   };
 }

@@ -30,7 +30,7 @@ import { workloadRate } from "./workload-rates.ts";
  * The parts of a plan that decide its metrics, together with the settings of any workloads that it has. Without a
  * target and members, there are none by member or site.
  */
-export type MeasuredPlan = Pick<Plan, "phases" | "faults" | "apps" | "topology"> &
+export type MeasuredPlan = Pick<Plan, "phases" | "faults" | "apps" | "topology" | "isOfTest"> &
   Partial<Pick<Plan, "target" | "members">>;
 
 /** The standard names of the plan's metrics over all members, with their units: the list to show to users. */

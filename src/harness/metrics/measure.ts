@@ -9,7 +9,7 @@ import type { MeasureSubject, Scope } from "./scopes.ts";
 /** One subject in one interval of a plan. */
 export interface PlannedScope extends Omit<MetricName, "measure"> {
   readonly subject: MeasureSubject;
-  readonly plan: Pick<Plan, "phases" | "faults" | "apps">;
+  readonly plan: Pick<Plan, "phases" | "faults" | "apps" | "isOfTest">;
   /** The measured phases of the interval in which the subject occurs. */
   readonly phases: readonly Phase[];
   /** Whether a fault is active in any part of the interval, so that it may have sides. */

@@ -56,7 +56,7 @@ export function readThresholds(plan: MeasuredPlan & Pick<Plan, "thresholds">): {
   // Listing the metrics of every member and site would take most of the time that it takes to read a plan.
   const overall = planMetrics(plan);
   const known = texts.some((text) => typeof parseThreshold(text, overall) === "string") ? knownMetrics(plan) : overall;
-  const read = texts.map((text) => parseThreshold(text, known));
+  const read = texts.map((text) => parseThreshold(text, plan.isOfTest ? withOwnInterval(text, known, plan) : known));
   // A threshold whose interval is too short stays in the list: a derived plan is not validated, and must not pass
   // without it.
   return {
@@ -66,6 +66,25 @@ export function readThresholds(plan: MeasuredPlan & Pick<Plan, "thresholds">): {
       return message === null ? [] : [{ index, message }];
     }),
   };
+}
+
+/** A test names its faults as it injects them, so any interval may get the metrics of the time before the first. */
+function withOwnInterval(text: string, known: KnownMetrics, { phases: [phase] }: MeasuredPlan): KnownMetrics {
+  const { where } = splitMetricName(FORM.exec(text.trim())?.[1] ?? "") ?? {};
+  if (where === undefined) return known;
+  const own = [...known].flatMap(([name, unit]) => {
+    const parts = splitMetricName(name);
+    return parts === null || parts.where !== phase?.name ? [] : [[joinMetricName({ ...parts, where }), unit] as const];
+  });
+  return new Map([...known, ...own]);
+}
+
+/** Says of a threshold without a value if the test has injected no fault that gives its interval that name. */
+export function withMissingInterval(result: ThresholdResult, { stretches = [] }: Samples): ThresholdResult {
+  const { where = "" } = splitMetricName(result.figure) ?? {};
+  const names = [...stretches.map(({ name }) => name), HEALTHY, WHOLE_RUN];
+  if (result.value !== null || [...names, OPEN_LOOP].includes(where)) return result;
+  return { ...result, reason: `the test had no interval ${where}, only ${listText(names)}` };
 }
 
 /** Parses a threshold such as `put.steady.p99 < 50ms`. Returns an error message if it is invalid. */

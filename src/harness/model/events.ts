@@ -315,6 +315,14 @@ export type RunEvent = { readonly atNs: number } & (
       /** Default: the user of an external cluster lacks a right. */
       readonly cause?: "missing-call";
     }
+  /** Something that a test has recorded of its own, which lasted until `endNs` if that is set. Absent up to 0.9.0. */
+  | { readonly kind: "test-event"; readonly text: string; readonly endNs?: number }
+  /** A test that used the cluster has ended. It has passed unless it has an `error`. Absent up to 0.9.0. */
+  | {
+      readonly kind: "test-ended";
+      readonly test: string;
+      readonly error?: { readonly message: string; readonly stack: readonly string[] };
+    }
   /** faultline itself failed, so the run proves nothing. */
   | { readonly kind: "harness-broke"; readonly reason: string }
   | { readonly kind: "note"; readonly text: string }

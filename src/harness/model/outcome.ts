@@ -15,8 +15,8 @@ import type { ValueQualifier } from "./qualifiers.ts";
 
 export type Status = "PASS" | "FAIL" | "INCONCLUSIVE";
 
-/** The store under test was shown to be wrong, dead, unavailable or too slow. */
-export type FailureKind = "violation" | "crash" | "liveness" | "threshold" | "regression";
+/** The store under test was shown to be wrong, dead, unavailable or too slow, or the user's own `test` has failed. */
+export type FailureKind = "violation" | "crash" | "liveness" | "test" | "threshold" | "regression";
 /** The causes of an inconclusive outcome: a signal, an error of faultline or its environment, or too little data. */
 type InconclusiveKind = StopSignal | "bug" | "usage" | "environment" | "inconclusive";
 /**
@@ -27,9 +27,10 @@ export type EvidenceKind = FailureKind | InconclusiveKind | "known" | "warning" 
 
 /**
  * The part of a run or of a conformance test that evidence comes from. `name` is the check's name, the threshold as the
- * user wrote it, or the row's label.
+ * user wrote it, the row's label, or the name of the user's test.
  */
-type Source = { readonly type: "run" } | { readonly type: "check" | "threshold" | "row"; readonly name: string };
+type Source = { readonly type: "run" } | { readonly type: NamedSource; readonly name: string };
+type NamedSource = "check" | "threshold" | "row" | "test";
 
 /** The rows of the table in waivers.ts. Stored results hold these names. */
 export type WaiverName =
@@ -180,13 +181,13 @@ export function isOfLogs({ failures = [] }: Evidence): boolean {
   return failures.length > 0 && failures.every(isLogged);
 }
 
-/** The subject and source of evidence from one check, threshold or conformance row. */
-export function about(type: "check" | "threshold" | "row", name: string): Topic {
+/** The subject and source of evidence from one check, threshold, conformance row or test. */
+export function about(type: NamedSource, name: string): Topic {
   return { subject: type === "row" ? name : `${type} ${name}`, source: { type, name } };
 }
 
-/** The name of the check, threshold or row that the evidence comes from; null if its source is not of this type. */
-export function sourceName({ source }: Topic, type: "check" | "threshold" | "row"): string | null {
+/** The name of the evidence's source; null if that is not of this type. */
+export function sourceName({ source }: Topic, type: NamedSource): string | null {
   return source?.type === type ? source.name : null;
 }
 
@@ -219,6 +220,7 @@ const KINDS: Readonly<Record<EvidenceKind, { readonly status: Status; readonly e
   SIGTERM: { status: "INCONCLUSIVE", exitCode: SIGNAL_EXITS.SIGTERM },
   crash: { status: "FAIL", exitCode: EXIT.gate },
   liveness: { status: "FAIL", exitCode: EXIT.gate },
+  test: { status: "FAIL", exitCode: EXIT.gate },
   threshold: { status: "FAIL", exitCode: EXIT.gate },
   regression: { status: "FAIL", exitCode: EXIT.gate },
   bug: { status: "INCONCLUSIVE", exitCode: EXIT.bug },

@@ -62,6 +62,11 @@ export interface Plan {
   /** What ends the run before its last phase does. Default: nothing. */
   readonly stopEarly?: readonly StopCause[] | undefined;
   /**
+   * Set by the library's `launchCluster`, never by a file: a test supplies the load, and injects faults in an order of
+   * its own. `faults` then only prepare the cluster.
+   */
+  readonly isOfTest?: true;
+  /**
    * The parsed settings of each additional workload, keyed by its kind (see load/). Null or absent if the workload is
    * off. `settingsOf` returns them typed.
    */
@@ -77,6 +82,8 @@ export interface EpochPlan {
 
 export const DEFAULT_EPOCHS: EpochPlan = { everyMs: 30_000, keepMegabytes: 2048 };
 
+export const PLAN_NAME_MAX = 40;
+export const PLAN_DESCRIPTION_MAX = 500;
 export const MEMBERS_MAX = 7;
 /** Up to this many keys, `kubernetes` records every list in full. Above it, a list is recorded as its difference. */
 export const FULL_LIST_KEYS_MAX = 5000;

@@ -12,6 +12,8 @@ import {
   IDLE,
   MEMBERS_MAX,
   type Phase,
+  PLAN_DESCRIPTION_MAX,
+  PLAN_NAME_MAX,
   type Plan,
   PROLONGATION_MAX,
   RATE_MAX,
@@ -313,13 +315,24 @@ const tlsFields = {
     .optional(),
 };
 
+const namingFields = {
+  name: z
+    .string()
+    .regex(
+      new RegExp(`^[a-z0-9][a-z0-9-]{0,${PLAN_NAME_MAX - 1}}$`),
+      `must be at most ${PLAN_NAME_MAX} lower-case letters, digits and dashes`,
+    )
+    .describe("Names the run folder and the report, and identifies the plan in a suite's history."),
+  description: z
+    .string()
+    .max(PLAN_DESCRIPTION_MAX)
+    .default("")
+    .describe("One sentence on what the plan does, shown in the report."),
+};
+
 const planSchema = (kinds: PlanKinds) =>
   z.strictObject({
-    name: z
-      .string()
-      .regex(/^[a-z0-9][a-z0-9-]{0,39}$/, "must be at most 40 lower-case letters, digits and dashes")
-      .describe("Names the run folder and the report, and identifies the plan in a suite's history."),
-    description: z.string().max(500).default("").describe("One sentence on what the plan does, shown in the report."),
+    ...namingFields,
     target: targetSchema(kinds.targets),
     runtime: z
       .enum(["process", "docker", "kubernetes"])

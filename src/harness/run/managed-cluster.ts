@@ -46,7 +46,7 @@ export function clusterPlanText(settings: object, faults: readonly object[] = []
   const load = "apps" in settings ? {} : { open: { ratePerSecond: 1 }, mix: { put: 1 } };
   const phase = { name: "up", duration: "24h", ...load };
   const inPhase = faults.map((fault) => ({ duration: "10s", ...fault, phase: phase.name }));
-  return JSON.stringify({ ...settings, name: "up", phases: [phase], faults: inPhase });
+  return JSON.stringify({ name: "up", ...settings, phases: [phase], faults: inPhase });
 }
 
 /**
@@ -69,7 +69,10 @@ export async function withManagedCluster<Result>(
   checkReportsDir(reportsDir);
   refuseImpossible({ ...options, withoutLoad: true });
   const runtime = await unlessInterrupted(runtimeOfPlan(options), interruption, "the cluster was up");
-  const folder = join(reportsDir, makeRunFolder(reportsDir, `up-${seed}`, new Date()));
+  const folder = join(
+    reportsDir,
+    makeRunFolder(reportsDir, `${given.plan.isOfTest ? given.plan.name : "up"}-${seed}`, new Date()),
+  );
   options.log(`launching ${plural(members, "member")} of ${runtime.label}`);
   let managed: ManagedCluster | null = null;
   let hasLoggedFailure = false;
@@ -100,6 +103,7 @@ export async function withManagedCluster<Result>(
 export class ManagedCluster implements Session {
   readonly apps: Session["apps"];
   readonly cluster: LaunchedCluster;
+  readonly journal: Session["journal"];
   readonly folder: string;
   /** The target's display name, such as "etcd-ts". */
   readonly label: string;
@@ -129,6 +133,7 @@ export class ManagedCluster implements Session {
       this.#controller.onEvent(event);
       if (!isBookkeeping(event)) log(eventText(event));
     };
+    this.journal = { nowNs, record };
     const toxiproxy = new ToxiproxyClient(cluster.proxyUrl);
     const { putLarge } = this.#filler;
     const { seed, topology } = plan;

@@ -11,6 +11,7 @@ import { displayName, readTextFile, STANDARD_INPUT } from "../../env/node/text-f
 import { refuseUntrustedApps, withAppsIn } from "../apps/plan/apps.ts";
 import { withStandardMeasures } from "../model/old-spellings.ts";
 import { isFileTarget, type Plan, type Target } from "../model/plan.ts";
+import { ONLY_ITS_TEST_REPEATS } from "../model/tests.ts";
 import { defaultChecks } from "../plan/checks.ts";
 import { PlanError } from "../plan/error.ts";
 import { isFields } from "../plan/json-schema.ts";
@@ -69,8 +70,6 @@ export interface LoadedPlan {
   readonly registry: Registry;
   /** The plan lists no checks, so a run may leave out one for which its user lacks the right. Default: false. */
   readonly hasDefaultChecks?: boolean | undefined;
-  /** @internal The plan's faults only prepare the cluster, and a program injects them in an order of its own. */
-  readonly injectsOnDemand?: true;
 }
 
 export function randomSeed(): number {
@@ -97,8 +96,10 @@ export async function loadPlanText(
   options: PlanFileOptions,
 ): Promise<LoadedPlan> {
   const { trust = false, thresholdFile, set = [] } = options;
+  const written = readPlanText(text, name).value;
+  if (isFields(written) && written["isOfTest"] === true) throw new PlanError(`${name}: ${ONLY_ITS_TEST_REPEATS}`);
   // An error about an invalid plan may quote its secrets.
-  addSecrets([...set.flatMap(secretsInSetting), ...secretsIn(readPlanText(text, name).value)]);
+  addSecrets([...set.flatMap(secretsInSetting), ...secretsIn(written)]);
   refuseOverridden(set, options);
   const source = set.length === 0 ? name : `${name} with ${set.map((one) => one.split("=")[0]).join(", ")}`;
   // A target file on the command line is relative to the working directory.
@@ -117,7 +118,7 @@ export async function loadPlanText(
       throw new PlanError(`plan ${parsed.name} ${ONLY_COMPARED}`);
     plan = withOverrides(withAppsIn(parsed, folder), overrides, registry, name);
   } catch (error) {
-    if (error instanceof Error) withholdInError(error, readPlanText(text, name).value, set);
+    if (error instanceof Error) withholdInError(error, written, set);
     // A plugin's settings schema runs inside the plan's, where it cannot be wrapped.
     if (error instanceof PlanError || registry === BUILT_IN) throw error;
     throw new PluginError(`${name}: a plugin failed while the plan was validated: ${messageOf(error)}`);
@@ -131,7 +132,7 @@ export async function loadPlanText(
   if (!trust) refuseUntrustedEnv(plan, source);
   if (!trust) refuseUntrustedFlags(plan, source);
   refuseRedacted(plan, source);
-  const hasDefaultChecks = !isSet(set, "checks") && !listsChecks(readPlanText(text, name).value, { plan, registry });
+  const hasDefaultChecks = !isSet(set, "checks") && !listsChecks(written, { plan, registry });
   if (thresholdFile !== undefined)
     plan = withThresholds(plan, await readThresholdFile(thresholdFile), displayName(thresholdFile));
   return { plan, registry, hasDefaultChecks };

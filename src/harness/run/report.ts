@@ -21,7 +21,8 @@ const OWN_BUILD = /^(?:etcd|ts)(?:=|@git:|@image:)/;
 /** Like `writeReport`, which cannot write a plan's text itself, because that takes the registry. */
 export async function writeRunReport(folder: string, leases?: LeaseEvidence | null): Promise<string> {
   addSecretsOfRun(folder);
-  return await writeReport(folder, leases, repeatOrReason(folder, readPlan(folder)));
+  const plan = readPlan(folder);
+  return await writeReport(folder, leases, plan.isOfTest ? undefined : repeatOrReason(folder, plan));
 }
 
 /** A plan may have kinds that only the program that ran it knows. That must not cost the run its page. */

@@ -50,7 +50,7 @@ export class RunWriter {
   writePlan(plan: Plan, registry: Registry): void {
     this.#plan = plan;
     writePlan(this.folder, plan);
-    writePlanText(this.folder, planText(plan, registry));
+    if (!plan.isOfTest) writePlanText(this.folder, planText(plan, registry));
   }
 
   /** Stores the secrets that `output` quotes, so that a report which another process writes can redact them. */
@@ -116,7 +116,7 @@ export class RunWriter {
   async #writeReport(leases: LeaseEvidence | null): Promise<string> {
     const { writeRunReport } = await import("./report.ts");
     const path = await writeRunReport(this.folder, leases);
-    await writePack(this.folder, (text) => this.#options.progress.log(text));
+    if (!this.#plan?.isOfTest) await writePack(this.folder, (text) => this.#options.progress.log(text));
     return path;
   }
 }

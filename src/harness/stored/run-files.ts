@@ -158,9 +158,9 @@ export function readAccount(folder: string, samples: Samples): readonly AccountE
 
 /** Empty for a plan that runs no application, and for a run that was killed before it stored their records. */
 export function readAppRecords(folder: string, { apps = [] }: Plan): readonly AppRecord[] {
-  if (apps.every(({ command }) => command === undefined)) return [];
+  if (apps.length === 0) return [];
   const path = packedOrPlain(folder, RUN_FILES.apps);
-  if (!existsSync(path) && isUnfinished(folder)) return [];
+  if (!existsSync(path) && (isUnfinished(folder) || apps.every(({ command }) => command === undefined))) return [];
   return readLines(path, APP_RECORD);
 }
 

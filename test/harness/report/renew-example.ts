@@ -4,6 +4,7 @@
  * Each option renews only one of the README's pictures instead: `-- --first-screen RUN` that of a run of `read-heavy`,
  * `-- --counterexample RUN` that of a failed run, `-- --read-modes PAGE` that of `bench read-modes`, and
  * `-- --regression PAGE` that of `compare etcd@3.5.12 etcd@3.5.13 --plan costs --set 'costs.cases=[keepalive]'`.
+ * `-- --library RUN` renews a picture of the library's guide, from a failed or a passed run of its example.
  */
 
 import { writeFileSync } from "node:fs";
@@ -57,6 +58,7 @@ if (process.argv[1] === import.meta.filename) {
       counterexample: { type: "string" },
       "read-modes": { type: "string" },
       regression: { type: "string" },
+      library: { type: "string" },
     },
   });
   if (values["first-screen"] !== undefined)
@@ -72,5 +74,8 @@ if (process.argv[1] === import.meta.filename) {
     await takeScreenshot(values["read-modes"], "docs/read-modes.webp", "header", "header .answer");
   else if (values.regression !== undefined)
     await takeScreenshot(values.regression, "docs/regression.webp", "header", "header figure");
-  else await renew(EXAMPLE);
+  else if (values.library !== undefined) {
+    const name = readVerdict(values.library).outcome.status === "PASS" ? "fix" : "bug";
+    await takeScreenshot(await writeRunReport(values.library), `docs/library-${name}.webp`, "header", "header figure");
+  } else await renew(EXAMPLE);
 }

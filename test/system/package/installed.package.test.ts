@@ -1,11 +1,9 @@
 /** A project outside the repository installs the packed tarball, and uses its programs, libraries and plugins. */
 
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
 import {
   existsSync,
   lstatSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   realpathSync,
@@ -13,21 +11,19 @@ import {
   rmSync,
   writeFileSync,
 } from "node:fs";
-import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { after, before, test } from "node:test";
+import { test } from "node:test";
 import { filesUnder } from "../../../src/bundle/files.ts";
 import { EXIT, SIGNAL_EXITS } from "../../../src/harness/model/exit.ts";
-import { writeDocumentedFiles } from "../../docs/files.ts";
 import { brokenLinksIn } from "../../docs/links.ts";
 import { recipeFiles } from "../../docs/recipes.ts";
 import { startWithFixedIds } from "../../etcdctl/fixed-ids.ts";
 import { isInstalled } from "../../support/etcd-server.ts";
 import { SMALL_PLAN } from "../../support/faultline.ts";
 import { nightlyCases } from "../../support/nightly.ts";
+import { installedProject } from "./project.ts";
 
-const project = mkdtempSync(join(tmpdir(), "faultline-project-"));
-after(() => rmSync(project, { recursive: true, force: true }));
+const { project, exec } = installedProject();
 
 /** A program that makes a put, a get, a request that fails with OUT_OF_RANGE, and a transaction. */
 const CLIENT_PROGRAM = `
@@ -48,15 +44,6 @@ console.log(new TextDecoder().decode(kvs[0]?.value), refused, succeeded, shown);
 client.close();
 `;
 
-function exec(expected: number, command: string, cwd = project): string {
-  const [program = "", ...args] = command.split(" ");
-  // Remove NODE_TEST_CONTEXT, so that a nested `node --test` runs its files instead of reporting to this runner.
-  const { NODE_TEST_CONTEXT: _, ...env } = process.env;
-  const { status, stdout, stderr } = spawnSync(program, args, { cwd, env, encoding: "utf8", timeout: 300_000 });
-  assert.equal(status, expected, `${command}\n${stdout}\n${stderr}`);
-  return stdout + stderr;
-}
-
 const faultline = (expected: number, args: string): string => exec(expected, `node_modules/.bin/faultline ${args}`);
 
 function onlyRun(out: string): string {
@@ -64,15 +51,6 @@ function onlyRun(out: string): string {
   assert.deepEqual(others, []);
   return join(out, run as string);
 }
-
-before(() => {
-  // `prepack` would delete dist, which this test runs from.
-  exec(0, `npm pack --ignore-scripts --pack-destination ${project}`, process.cwd());
-  const [tarball] = readdirSync(project);
-  writeFileSync(join(project, "package.json"), '{ "private": true, "type": "module" }');
-  exec(0, `npm install --no-audit --no-fund --prefer-offline --ignore-scripts ./${tarball}`);
-  writeDocumentedFiles(project);
-});
 
 test("the package has the manual, the licence and the Docker files, and neither tests nor internals", () => {
   const root = join(project, "node_modules/faultline");
@@ -280,9 +258,8 @@ test("the installed package builds its images and runs plans in containers", (t)
   }
 });
 
-test("the library's examples pass as the project's own tests", () => {
-  const output = exec(0, "node --test --test-reporter=tap --test-concurrency=1 app.test.mjs gate.test.mjs");
-  assert.match(output, /^# pass 2$/m);
+test("the plugin runs through the library in the project's own test", () => {
+  assert.match(exec(0, "node --test --test-reporter=tap gate.test.mjs"), /^# pass 1$/m);
 });
 
 test("the type declarations check a project's code", () => {

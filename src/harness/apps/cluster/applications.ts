@@ -101,6 +101,9 @@ export interface InstanceTraffic {
   readonly opened: number;
   /** The number of its open watches. */
   readonly watches: number;
+  /** The members to which it has an open connection, and those that hold one of its watches. */
+  readonly connectedMembers: ReadonlySet<string>;
+  readonly watchedMembers: ReadonlySet<string>;
   /** The leases that it has granted or renewed since its last start. Some may have ended. */
   readonly leases: ReadonlySet<bigint>;
   /** Sends a TCP reset on each of its connections. */

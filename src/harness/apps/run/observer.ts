@@ -99,9 +99,7 @@ export class AppObserver {
       else recorder?.add(event);
     });
     this.#traffic = new TrafficObserver(apps, this.#recorders, this.#etcd.client, journal.nowNs);
-    this.#calls = (plan.apps ?? [])
-      .filter(({ command }) => command !== undefined)
-      .map((app) => measureCalls(app, apps, journal.nowNs, () => this.#intervalsSoFar()));
+    this.#calls = (plan.apps ?? []).map((app) => measureCalls(app, apps, journal.nowNs, () => this.#intervalsSoFar()));
   }
 
   /** Starts the applications, and waits until they are ready. Rejects with an `EnvironmentError`. */

@@ -52,9 +52,7 @@ export class AppDeployment implements Applications {
       options,
       listeners: this.#listeners,
       holderOf: (app: string) => this.holderOf(app),
-      emit: (event: AppEvent) => {
-        for (const observer of this.#observers) observer(event);
-      },
+      emit: (event: AppEvent) => this.#emit(event),
       watchStrays: () => {
         const { closed } = this.#strays;
         return () => this.#strays.opened > closed;
@@ -123,7 +121,16 @@ export class AppDeployment implements Applications {
   }
 
   async #start(): Promise<void> {
-    for (const running of this.#apps) if (running.app.command !== undefined) await running.startMembers();
+    for (const running of this.#apps) {
+      const { app } = running;
+      if (app.command !== undefined) await running.startMembers();
+      // Without a process, an instance is any client that uses its endpoints from now on.
+      else for (const instance of instanceNames(app)) this.#emit({ app: app.name, instance, kind: "started" });
+    }
+  }
+
+  #emit(event: AppEvent): void {
+    for (const observer of this.#observers) observer(event);
   }
 
   /**

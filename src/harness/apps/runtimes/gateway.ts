@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import type { GatewayPorts, InstanceTraffic } from "../cluster/applications.ts";
 import { type CallObserver, type ConnectionObserver, UNOBSERVED_CONNECTION } from "../model/calls.ts";
-import type { TrafficEvent, TrafficListener } from "../model/traffic-events.ts";
+import type { KeyRange, TrafficEvent, TrafficListener } from "../model/traffic-events.ts";
 import { Tap } from "./tap/tap.ts";
 import type { Transport } from "./transport.ts";
 
@@ -66,11 +66,12 @@ function reset(socket: Socket): void {
 
 export class Gateway implements InstanceTraffic {
   opened = 0;
-  watches = 0;
   listener: TrafficListener = () => undefined;
   calls: CallObserver = { connect: () => UNOBSERVED_CONNECTION };
   readonly leases: Set<bigint> = new Set();
   readonly #transport: Transport;
+  /** The open watches, each with the member that holds it. */
+  readonly #watches = new Map<KeyRange, string>();
   /** The open connections, each with the member that it leads to. */
   readonly #sockets = new Map<Socket, { readonly to: string; readonly observer: ConnectionObserver }>();
   /** The faults that wait for a response to lose. */
@@ -84,6 +85,18 @@ export class Gateway implements InstanceTraffic {
     return this.#sockets.size;
   }
 
+  get watches(): number {
+    return this.#watches.size;
+  }
+
+  get connectedMembers(): ReadonlySet<string> {
+    return new Set(this.#sockets.values().map(({ to }) => to));
+  }
+
+  get watchedMembers(): ReadonlySet<string> {
+    return new Set(this.#watches.values());
+  }
+
   /** Implements `GatewayPorts.connections`. */
   connectionsTo(member: string): GatewayPorts["connections"] {
     return [...this.#sockets].flatMap(([{ remotePort, localPort }, { to }]) =>
@@ -94,7 +107,7 @@ export class Gateway implements InstanceTraffic {
   /** Serves one of the instance's connections to `member` through the proxy at `port`. */
   serve(raw: Socket, member: string, port: number): void {
     const observer = this.calls.connect(member);
-    const tap = new Tap((event) => this.#read(event, raw), observer);
+    const tap = new Tap((event) => this.#read(event, raw, member), observer);
     this.opened++;
     this.#sockets.set(raw, { to: member, observer });
     this.listener({ kind: "connected", member });
@@ -125,11 +138,11 @@ export class Gateway implements InstanceTraffic {
     });
   }
 
-  #read(event: TrafficEvent, socket: Socket): void {
+  #read(event: TrafficEvent, socket: Socket, member: string): void {
     if (event.kind === "leased") this.#leased(event.lease);
     else if (event.kind === "wrote") this.#wrote(socket);
-    else if (event.kind === "watch-opened") this.watches++;
-    else if (event.kind === "watch-closed") this.watches--;
+    else if (event.kind === "watch-opened") this.#watches.set(event.watch, member);
+    else if (event.kind === "watch-closed") this.#watches.delete(event.watch);
     this.listener(event);
   }
 

@@ -71,7 +71,7 @@ export async function waitForLeader(
 export function pollingForElection(
   signal: AbortSignal,
   settings?: Pick<EffectiveSettings, "electionTimeoutMs">,
-): PollOptions {
+): PollOptions & { readonly timeoutMs: number } {
   const timeoutMs = WAIT_ELECTIONS * Math.max(ELECTION_TIMEOUT_MS, settings?.electionTimeoutMs ?? 0);
   return { clock: nodeClock, intervalMs: LEADER_INTERVAL_MS, timeoutMs, signal };
 }

@@ -94,6 +94,7 @@ const ADVICE: Readonly<Partial<Record<EvidenceKind, string>>> = {
   violation: "Read the counterexample in the report of the run, and repeat the failure to debug it.",
   crash: "Read the end of the crashed member's log, which is in the report of its run.",
   liveness: "Read the errors and the members' logs from that time, which are in the report of the run.",
+  test: "Compare the test's events with the faults and the elections in the report's timeline.",
   threshold: "Find out why the limit was missed, or change it if the measured value is acceptable.",
   regression: "Find the commit that caused the regression with `faultline bisect`.",
   bug: "This is a bug in faultline. Please report it with this output.",

@@ -53,7 +53,7 @@ export interface Answer {
 
 interface FirstScreen {
   readonly header: Html;
-  /** The reasons and warnings that neither the header nor the tables of checks and thresholds have. */
+  /** The reasons and warnings that neither the header nor the sections of checks, thresholds and tests have. */
   readonly rest: Html | null;
   /** The details of the header's line of caveats. */
   readonly caveats: Html | null;
@@ -67,6 +67,7 @@ export function firstScreen(
   const { outcome, knownBugs = [] } = verdict;
   const shared = verdictHead(verdict, "they are listed below");
   const measured = measuredSentences(samples, verdict);
+  const description = clip(plan.description, DESCRIPTION_MAX);
   const head = {
     ...shared,
     headline: headlineOf(samples, verdict),
@@ -76,8 +77,8 @@ export function firstScreen(
     caveats: runCaveats(samples, verdict),
     next: run.isRunning ? [] : [...fixSteps(verdict), ...stepsOf(verdict, shrink)],
     page: {
-      title: plan.name,
-      description: clip(plan.description, DESCRIPTION_MAX),
+      // The name of a test's plan only abbreviates its description.
+      ...(plan.isOfTest ? { title: description || plan.name, description: "" } : { title: plan.name, description }),
       about: `${samples.environment.target}, ${pathText(samples.environment)}${laterBuildsText(run)} · run ${samples.run} · ${samples.startedAt}`,
     },
     ...(run.isRunning && interimHead(verdict)),
@@ -85,7 +86,7 @@ export function firstScreen(
   const { reasons, rest: omitted, notes, caveatDetails } = headOf(head);
   const said = [head.headline, ...head.proof, ...reasons.map(({ text }) => text)].join("\n");
   const unsaid = outcome.reasons
-    .filter(({ source }) => source?.type !== "check" && source?.type !== "threshold")
+    .filter(({ source }) => source === undefined || source.type === "run")
     .flatMap(({ kind, summary, details = [] }) =>
       [summary, ...details]
         .filter((text) => !said.includes(text))

@@ -36,6 +36,7 @@ import { account, environment, events, staleness, thresholds } from "./sections.
 import { serverPlots } from "./server/plots.ts";
 import { type PhaseProfiles, profilesSection } from "./server/profiles.ts";
 import { serverSection } from "./server/section.ts";
+import { testSection } from "./tests.ts";
 import { timeAxis } from "./time-axis.ts";
 import { timelinePlot } from "./timeline.ts";
 
@@ -97,6 +98,7 @@ export function page(run: RunFiles, repeat?: Repeat): string {
   const shown: readonly Section[] = [
     { id: "timeline", title: "Timeline", body: unlessFirst(timelineChart) },
     violations,
+    { id: "test", title: "Test", body: testSection(run.events) },
     { id: "details", title: "Details", body: joined(rest, livenessLogs(run, incidents)) },
     { id: "leases", title: "Lost leases", body: leases === null ? null : leaseSection(leases, axis) },
     { id: "thresholds", title: "Thresholds", body: thresholds(samples, verdict) },

@@ -12,6 +12,7 @@ import type { Axis, Band, Mark } from "../plot/model.ts";
 import { wallClockText } from "../plot/scale.ts";
 import { nearestTo, SHOWN_MAX } from "./abridge.ts";
 import { incidentsOf } from "./incidents/incidents.ts";
+import { failedTestMarks } from "./tests.ts";
 
 interface TimedRun {
   readonly events: readonly RunEvent[];
@@ -30,7 +31,7 @@ export function timeAxis({ events, samples, verdict }: TimedRun): Axis {
         return { at, kind: "alert", label: `${number}. ${clip(title, 60)}${suffix}`, target: id };
       }),
   );
-  const alerts = [...incidents, ...livenessMarks(verdict)];
+  const alerts = [...incidents, ...livenessMarks(verdict), ...failedTestMarks(events)];
   const load = events.filter((event) => "phase" in event && event.phase !== FINAL_PHASE);
   const last = load.at(-1);
   const [startNs, endNs] = [load[0]?.atNs ?? 0, last?.kind === "phase-ended" ? last.atNs : samples.durationNs];

@@ -11,10 +11,11 @@ import type { Lane, LanePlot, LaneSet, LegendKey, PlotSpan } from "../plot/model
 import { bundled, SHOWN_MAX } from "./abridge.ts";
 import { applicationLanes } from "./applications.ts";
 import { downtimesOf, type MemberState, stateSpans } from "./member-states.ts";
+import { testLanes } from "./tests.ts";
 import { faultBands, relistBands } from "./time-axis.ts";
 
 interface TimelineRun {
-  readonly plan: Pick<Plan, "phases" | "topology">;
+  readonly plan: Pick<Plan, "phases" | "topology" | "isOfTest">;
   readonly events: readonly RunEvent[];
   readonly samples: Pick<Samples, "durationNs" | "applications">;
   readonly server: ServerSamples | null;
@@ -34,7 +35,14 @@ const ROLES: readonly (LegendKey & { readonly role: MemberState })[] = [
 export function timelinePlot(run: TimelineRun): LanePlot {
   const { durationNs, applications } = run.samples;
   const apps = applicationLanes(run.appRecords ?? [], run.entryLanes ?? [], durationNs, applications);
-  const sets: readonly LaneSet[] = [phaseLanes(run), faultLanes(run), auditLanes(run), apps, memberLanes(run)];
+  const sets: readonly LaneSet[] = [
+    phaseLanes(run),
+    faultLanes(run),
+    testLanes(run.events),
+    auditLanes(run),
+    apps,
+    memberLanes(run),
+  ];
   const lanes = sets.flatMap((set, i) => {
     const offset = sets.slice(0, i).flatMap(({ keys }) => keys).length;
     const shifted = (row: readonly PlotSpan[]): PlotSpan[] => row.map((span) => ({ ...span, key: span.key + offset }));
@@ -52,6 +60,7 @@ export function timelinePlot(run: TimelineRun): LanePlot {
 }
 
 function phaseLanes({ plan, events, samples }: TimelineRun): LaneSet {
+  if (plan.isOfTest) return { keys: [], lanes: [] };
   const phases = timedGroups(plan.phases, events, samples.durationNs).map(({ phase, label, startNs, endNs }) => ({
     from: startNs,
     to: endNs,

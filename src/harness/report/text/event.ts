@@ -8,6 +8,7 @@ import { loggedText, refusalText, stopTimeoutText } from "../../model/exit-texts
 import { formatCounts, formatDuration, formatFaultMetric, formatRoughDuration, plural } from "../../model/format.ts";
 import { mismatchText } from "../../model/metadata.ts";
 import type { RestoreCost } from "../../model/restore.ts";
+import { testResultText } from "../../model/tests.ts";
 import { faultMetricLabel } from "./fault-metric-labels.ts";
 
 /** Several sites are named only if that takes at most this many characters. */
@@ -66,15 +67,17 @@ export function eventText(event: RunEvent): string {
     case "audit-skipped":
       return `the audit's ${event.part} were left out`;
     case "observed":
+    case "note":
+    case "test-event":
       return event.text;
+    case "test-ended":
+      return testResultText(event);
     case "check-denied":
       return `the check ${event.check} ${event.isDefault ? "is left out" : "will be INCONCLUSIVE"}: ${event.reason}`;
     case "ended-early":
       return `the run ends early: ${event.reason}`;
     case "harness-broke":
       return event.reason;
-    case "note":
-      return event.text;
     default:
       return isOfMember(event) ? memberEventText(event) : faultEventText(event);
   }

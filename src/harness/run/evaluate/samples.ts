@@ -114,7 +114,8 @@ export function samplesSettingsOf(plan: Plan): SamplesSettings {
     hasHealthyInterval: hasHealthyInterval(plan),
     hasOpenLoopInterval: hasOpenLoopInterval(plan),
     hasAbandonedTtl: settingsOf(plan, LEASES)?.abandonedTtlSeconds !== undefined,
-    plannedIntervals: plannedIntervalNames(plan),
+    // A test's thresholds can name any interval.
+    ...(!plan.isOfTest && { plannedIntervals: plannedIntervalNames(plan) }),
     percentiles: percentilesIn(readThresholds(plan).thresholds),
   };
 }

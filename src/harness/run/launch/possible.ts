@@ -195,7 +195,7 @@ function whyNoFault(target: LaunchedTarget, use: PlanUse): string | null {
     const reason = kind.refuse?.(fault, builds) ?? whyNoSetup(kind, fault, plan);
     return reason === null ? null : `fault ${name}: ${reason}`;
   });
-  return refused ?? whyNoChain(plan, { initial, others }, use.injectsOnDemand === true);
+  return refused ?? whyNoChain(plan, { initial, others }, plan.isOfTest === true);
 }
 
 /** What is known of the builds before their programs have been found. */

@@ -111,6 +111,7 @@ export interface LoadContext {
 export interface Session {
   readonly cluster: LaunchedCluster;
   readonly apps: Applications | undefined;
+  readonly journal: Pick<Journal, "nowNs" | "record">;
   /** Injects a fault, which stays until it is healed or the session ends. Rejects with `RunError`. */
   inject(planned: PlannedFault): Promise<InjectedFault>;
 }
@@ -329,9 +330,9 @@ async function runPhases(
   runs: PhaseRun[],
 ): Promise<number> {
   if (hasFailedPreload(context.journal.events)) return 0;
+  await observer?.start();
   if (context.session !== undefined) return await runSession(context, driver, controller);
   const { plan, signal } = context;
-  await observer?.start();
   // With workers, this thread does not send the operation mix.
   const priority = new GeneratorPriority(nodeClock, (plan.clients.workers ?? 1) === 1 ? hostScheduler() : null);
   const endAudits = startAudits(context, driver, availability);
@@ -359,12 +360,13 @@ async function runSession(context: LoadContext, driver: LoadDriver, controller: 
     plan,
     cluster: { launched },
     apps,
+    journal,
     signal,
   } = context;
   assert(controller !== null && launched !== null, "a session has a launched cluster");
   const faults = new FaultsOnDemand(controller, signal);
   await driver.idleDuring(plan.phases[0] as Phase, async () => {
-    await context.session?.({ cluster: launched, apps, inject: (planned) => faults.inject(planned) });
+    await context.session?.({ cluster: launched, apps, journal, inject: (planned) => faults.inject(planned) });
     await faults.close();
   });
   return 0;

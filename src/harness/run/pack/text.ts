@@ -2,6 +2,8 @@
 
 import { stringify } from "yaml";
 import type { App, PackedApps } from "../../apps/model/app.ts";
+import { ONLY_ITS_TEST_REPEATS } from "../../model/tests.ts";
+import { PlanError } from "../../plan/error.ts";
 import { PLAN_MAX_BYTES } from "../../plan/text.ts";
 import { readEvidence } from "../../report/run/evidence.ts";
 import { withSnapshots } from "../../report/run/storage-log.ts";
@@ -28,6 +30,8 @@ interface PackOptions {
 /** Returns a run's plan without its secrets, and its evidence under an `x-` key, which the plan parser ignores. */
 export async function packText(original: string, { shrunk, packApps, log }: PackOptions): Promise<string> {
   const { folder, rates } = shrunk ?? { folder: original, rates: [] };
+  const stored = readPlan(folder);
+  if (stored.isOfTest) throw new PlanError(`${folder}: ${ONLY_ITS_TEST_REPEATS}`);
   for (const run of new Set([original, folder])) addSecretsOfRun(run);
   const { environment, startedAt } = readSamples(folder);
   const events = readEvents(folder);
@@ -35,7 +39,6 @@ export async function packText(original: string, { shrunk, packApps, log }: Pack
   const startedMs = Date.parse(startedAt);
   const crashes = await readCrashes(folder, events, startedMs);
   const evidence = await readEvidence(folder, crashes);
-  const stored = readPlan(folder);
   const comment = packComment({
     plan: stored,
     verdict,

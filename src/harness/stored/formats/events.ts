@@ -231,6 +231,12 @@ export const EVENT: Format<StoredEvent> = format(
       cause: z.enum(["limit", "quota", "flag", ...STOP_CAUSES]),
       reason: text,
     }),
+    event.extend({ kind: z.literal("test-event"), text, endNs: number.optional() }),
+    event.extend({
+      kind: z.literal("test-ended"),
+      test: text,
+      error: z.object({ message: text, stack: texts }).optional(),
+    }),
     event.extend({ kind: z.literal("harness-broke"), reason: text }),
     event.extend({ kind: z.literal("note"), text: anyValue as z.ZodType<string> }),
   ]),

@@ -57,7 +57,7 @@ export const FAILURE: Format<Failure> = format(
 
 const source = z.discriminatedUnion("type", [
   z.object({ type: z.literal("run") }),
-  z.object({ type: z.enum(["check", "threshold", "row"]), name: text }),
+  z.object({ type: z.enum(["check", "threshold", "row", "test"]), name: text }),
 ]);
 
 const kind = z.enum(EVIDENCE_KINDS);

@@ -251,9 +251,9 @@ function listed(rest: readonly Incident[]): Html | null {
   return html`<ol>${items}</ol>${more > 0 ? html`<p class="soft">and ${formatCount(more)} more in verdict.json</p>` : null}`;
 }
 
-/** The command that shrinks an incident, or else the run's first failure. Undefined for an external cluster. */
+/** The command that shrinks an incident, or else the run's first failure. Undefined if no plan can. */
 export function shrinkCommand(run: IncidentContext, folder: string, incident?: Incident): string | undefined {
-  if (isExternal(run.plan.target)) return undefined;
+  if (isExternal(run.plan.target) || run.plan.isOfTest) return undefined;
   const failure = incident === undefined ? followingOptions(run.verdict) : ["--check", failureOf(incident)];
   const plugins = (run.plan.plugins ?? []).flatMap((file) => ["--plugin", file]);
   return commandLine(run, ["shrink", folder, ...failure, ...plugins]);

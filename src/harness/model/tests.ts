@@ -1,0 +1,37 @@
+/** What the user's own tests, which launch a cluster through the library, add to the outcome of its run. */
+
+import type { RunEvent } from "./events.ts";
+import { clip, formatCount } from "./format.ts";
+import { about, type Evidence, type Outcome, sourceName } from "./outcome.ts";
+
+export type EndedTest = Extract<RunEvent, { kind: "test-ended" }>;
+
+export const ONLY_ITS_TEST_REPEATS =
+  "a test supplied the load and the faults of this run, so only that test can repeat it";
+
+const MESSAGE_MAX = 200;
+
+export function testResultText({ test, error }: EndedTest): string {
+  if (error === undefined) return `The test "${test}" passed`;
+  // An assertion's first line often only announces the values that follow.
+  return `The test "${test}" failed: ${clip(error.message.replace(/\s+/g, " "), MESSAGE_MAX)}`;
+}
+
+export function testEvidence(events: readonly RunEvent[]): readonly Evidence[] {
+  return events
+    .filter((event) => event.kind === "test-ended")
+    .map((event) => ({
+      ...about("test", event.test),
+      kind: event.error === undefined ? "pass" : "test",
+      summary: testResultText(event),
+    }));
+}
+
+/** The headline of a run that has passed without any check of requests. It must not seem to vouch for a test. */
+export function passedTestsText({ notes }: Outcome): string {
+  const tests = notes.filter((note) => sourceName(note, "test") !== null);
+  const [first, second] = tests;
+  if (first === undefined) return "The cluster served afterwards. This result covers only the cluster, not the test";
+  const passed = second === undefined ? first.summary : `${formatCount(tests.length)} tests passed`;
+  return `${passed}, and the cluster served afterwards`;
+}

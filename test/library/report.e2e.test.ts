@@ -1,0 +1,160 @@
+/** What a test learns from its cluster, and what the cluster's report learns from the test. */
+import assert from "node:assert/strict";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { Etcd, EtcdClient } from "../../src/client/node.ts";
+import { isRunning } from "../../src/harness/host/pid.ts";
+import { readRegistry } from "../../src/harness/host/pid-registry.ts";
+import { check, launchCluster, loadPlan } from "../../src/index.ts";
+import { temporaryDirectory } from "../harness/cluster/support.ts";
+import { eventually } from "../support/etcd-server.ts";
+import { faultline } from "../support/faultline.ts";
+
+const pageOf = ({ folder }): string => readFileSync(join(folder, "report.html"), "utf8");
+const eventsOf = ({ folder }) =>
+  readFileSync(join(folder, "events.jsonl"), "utf8")
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line));
+
+async function launch(t, options) {
+  const cluster = await launchCluster({ out: temporaryDirectory(t), members: 1, seed: 1, ...options });
+  t.after(() => cluster.stop().catch(() => undefined));
+  return cluster;
+}
+
+test("a failed test fails the report, which has its error and its events at their times, as text", async (t) => {
+  const cluster = await launch(t, { report: true, name: "Keeps <b>its</b> cache" });
+  const before = Date.now();
+  const fault = await cluster.inject({ pause: { member: "n1" } });
+  const during = new Date();
+  await fault.heal();
+  cluster.recordEvent("<script>stale</script>", { at: before, until: during });
+  await cluster.recordTest({ name: "first", error: null });
+  await cluster.recordTest({ name: "second", error: new Error("\u001b[31mexpected <i>1</i>\u001b[0m\nbut got 2") });
+
+  const { status, headline, verdict, folder } = await cluster.report();
+  assert.deepEqual([status, verdict.exitCode], ["FAIL", 1]);
+  assert.equal(headline, 'The test "second" failed: expected <i>1</i> but got 2');
+  assert.match(folder, /-keeps-b-its-b-cache-1$/);
+  const [injected, own, healed] = ["fault-injected", "test-event", "fault-healed"].map((wanted) =>
+    eventsOf(cluster).find(({ kind }) => kind === wanted),
+  );
+  // The wall clock has whole milliseconds.
+  assert.ok(own.atNs <= injected.atNs + 1e6 && injected.placedNs <= own.endNs + 2e6 && own.endNs <= healed.atNs + 1e6);
+  const page = pageOf(cluster);
+  assert.match(page, /<title>FAIL/);
+  assert.match(page, /expected &lt;i&gt;1&lt;\/i&gt;\nbut got 2\n +at .*report\.e2e\.test/);
+  assert.match(page, /&lt;script&gt;stale/);
+  assert.doesNotMatch(page, /<script>stale|<b>its|Repeat this run|faultline shrink/);
+
+  assert.equal((await check(folder)).headline, headline);
+  await assert.rejects(loadPlan(folder), { name: "PlanError", message: /only that test can repeat it$/ });
+  const packed = await faultline("pack", folder);
+  assert.equal(packed.code, 64);
+  assert.match(packed.stderr, /only that test can repeat it/);
+  assert.ok(!existsSync(join(folder, "pack.yaml")));
+});
+
+test("a report covers only the cluster until a test records its result, which it can also do after stop", async (t) => {
+  const cluster = await launch(t, { report: true });
+  const alone = await cluster.report();
+  assert.equal(alone.status, "PASS");
+  assert.match(pageOf(cluster), /covers only the cluster/);
+
+  await cluster.recordTest({ name: "late pass", error: undefined });
+  assert.equal((await cluster.report()).headline, 'The test "late pass" passed, and the cluster served afterwards');
+  assert.doesNotMatch(pageOf(cluster), /covers only the cluster/);
+
+  cluster.recordEvent("from a hook");
+  await cluster.recordTest({ name: "late failure", error: [{ message: "Test timed out in 50ms." }] });
+  assert.match(pageOf(cluster), /<title>FAIL.*from a hook/s);
+  const { status, headline } = await cluster.report();
+  assert.deepEqual([status, headline], ["FAIL", 'The test "late failure" failed: Test timed out in 50ms.']);
+  assert.equal((await check(cluster.folder)).headline, headline);
+});
+
+test("the clients' calls are counted by interval, and only a met threshold lets stop resolve", async (t) => {
+  const met = ["client.slow.call-errors <= 0%", "client.cut.call-timeouts >= 100%"];
+  const thresholds = [...met, "client.run.call-errors < 10%", "client.typo.call-errors < 10%"];
+  const cluster = await launch(t, { thresholds });
+  const [own, unseen] = [cluster.clients[0], cluster].map(
+    ({ endpoints }) => new EtcdClient({ endpoints, timeoutMs: 60_000 }),
+  );
+  for (const client of [own, unseen]) t.after(() => client.close());
+  // On a busy host, the first connection can take long enough to leave the first interval undecided.
+  await own.kv.put({ key: "k" });
+  const slow = await cluster.inject({ name: "slow", latency: { app: "client", member: "n1", delay: "1ms" } });
+  for (let i = 0; i < 5; i++) for (const client of [own, unseen]) await client.kv.put({ key: "k" });
+  await slow.heal();
+  const fault = await cluster.inject({ name: "cut", partition: { app: "client", isolate: "n1" } });
+  assert.equal(fault.name, "cut");
+  await assert.rejects(cluster.inject({ name: "cut", pause: { member: "n1" } }), /cut has not been healed yet/);
+  await Promise.all([1, 2].map(() => assert.rejects(own.kv.put({ key: "k" }, { timeoutMs: 1000 }))));
+  own.close();
+  await fault.heal();
+
+  const error = await cluster.stop().then(assert.fail, (rejection) => rejection);
+  assert.deepEqual([error.name, error.kind], ["RunError", "gate"]);
+  const [missed, undecided, where, ...others] = error.message.split("\n");
+  assert.match(missed, /^Threshold missed: client\.run\.call-errors < 10%, measured: 25/);
+  assert.match(undecided, /^Threshold inconclusive: client\.typo.*no interval typo, only up, slow, /);
+  assert.deepEqual([where, others], [`The report is ${join(cluster.folder, "report.html")}`, []]);
+
+  const { status, metrics, verdict } = await cluster.report();
+  await cluster.stop();
+  assert.equal(status, "FAIL");
+  const { value, samples } = metrics.find(({ name }) => name === "client.run.call-errors");
+  assert.deepEqual([value, samples], [2 / 8, 8]);
+  const verdicts = ["met", "met", "missed", "inconclusive"];
+  for (const { thresholds: results } of [verdict, await check(cluster.folder)])
+    assert.deepEqual(
+      results.map((result) => result.verdict),
+      verdicts,
+    );
+});
+
+test("a threshold on clients that never used their endpoints is undecided, and rejects stop", async (t) => {
+  const cluster = await launch(t, { thresholds: ["client.run.call-errors < 1%"] });
+  await using etcd = new Etcd({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
+  await etcd.put("k", "v");
+  await assert.rejects(cluster.stop(), { kind: "inconclusive", message: /client-n1 .* never connected/ });
+});
+
+test("a test learns the real leader at once, and each client's members and watches", async (t) => {
+  const cluster = await launch(t, { members: 3, clients: 2 });
+  const [first, second] = cluster.clients;
+  const [onN2, onN3] = [1, 2].map((i) => new Etcd({ endpoints: [first.endpoints[i]], timeoutMs: 60_000 }));
+  for (const etcd of [onN2, onN3]) t.after(() => etcd.close());
+  await onN2.put("k", "v");
+  const ended = new AbortController();
+  await onN3.watch({ key: "k", signal: ended.signal }).ready;
+  assert.deepEqual([first.connectedTo(), first.watchingOn()], [["n2", "n3"], ["n3"]]);
+  assert.deepEqual([second.connectedTo(), second.watchingOn()], [[], []]);
+  ended.abort();
+  await onN2.close();
+  await eventually(() => `${first.connectedTo()};${first.watchingOn()}` === "n3;", "the gateway sees both ends");
+
+  const fault = await cluster.partition("leader");
+  assert.notEqual(await cluster.leader(), fault.members[0]);
+  await fault.heal();
+  await cluster.inject({ partition: { isolate: "majority" } });
+  await assert.rejects(cluster.leader(), { name: "RunError", message: /^no leader has reached a quorum in 10/ });
+  await cluster.stop();
+  await assert.rejects(cluster.leader(), /has been stopped/);
+});
+
+test("an aborted launch rejects with the signal's reason, and leaves no process", async (t) => {
+  for (const report of [false, true]) {
+    const [out, timeout] = [temporaryDirectory(t), new AbortController()];
+    const processes = () => readdirSync(out).flatMap((name) => readRegistry(join(out, name))?.processes ?? []);
+    const launching = launchCluster({ out, report, signal: timeout.signal });
+    const rejected = assert.rejects(launching, /the test timed out/);
+    await eventually(() => processes().length > 0, "a process has started");
+    const started = processes();
+    timeout.abort(new Error("the test timed out"));
+    await rejected;
+    assert.deepEqual([...started, ...processes()].filter(isRunning), []);
+  }
+});

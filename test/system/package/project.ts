@@ -1,0 +1,37 @@
+/** A project outside the repository that has installed the packed tarball, and has the files that the docs show. */
+
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, before } from "node:test";
+import { writeDocumentedFiles } from "../../docs/files.ts";
+
+/** Without NODE_TEST_CONTEXT, a nested `node --test` runs its files instead of reporting to this runner. */
+export const USER_ENVIRONMENT = { ...process.env, NODE_TEST_CONTEXT: undefined };
+
+/** Installs `packages` too, before the file's first test, and removes the project after its last. */
+export function installedProject(...packages: readonly string[]) {
+  const project = mkdtempSync(join(tmpdir(), "faultline-project-"));
+  after(() => rmSync(project, { recursive: true, force: true }));
+  const exec = (expected: number, command: string, cwd = project): string => {
+    const [program = "", ...args] = command.split(" ");
+    const options = { cwd, env: USER_ENVIRONMENT, encoding: "utf8", timeout: 300_000 } as const;
+    const { status, stdout, stderr } = spawnSync(program, args, options);
+    assert.equal(status, expected, `${command}\n${stdout}\n${stderr}`);
+    return stdout + stderr;
+  };
+  before(() => {
+    // `prepack` would delete dist, which the tests run from.
+    exec(0, `npm pack --ignore-scripts --pack-destination ${project}`, process.cwd());
+    const [tarball] = readdirSync(project);
+    writeFileSync(join(project, "package.json"), '{ "private": true, "type": "module" }');
+    exec(
+      0,
+      ["npm install --no-audit --no-fund --prefer-offline --ignore-scripts", `./${tarball}`, ...packages].join(" "),
+    );
+    writeDocumentedFiles(project);
+  });
+  return { project, exec };
+}
