@@ -1,9 +1,13 @@
 /** The runs of earlier releases are read in today's form, and gain nothing that they did not measure. */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { sum } from "../../../../src/base/sum.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { checkRunFolder } from "../../../../src/harness/run/layouts.ts";
+import { writeRunReport } from "../../../../src/harness/run/report.ts";
 import { readRun } from "../../../../src/harness/stored/read-run.ts";
 import { readVerdict } from "../../../../src/harness/stored/run-files.ts";
 import { withAssumedStalls } from "../../../../src/harness/stored/upgrade/evaluation.ts";
@@ -91,4 +95,19 @@ test("d24d2161: a run with the standard spellings and one wording is read as it 
   const { plan, samples } = readRun(folder);
   for (const [name, read] of Object.entries({ plan, samples, verdict: readVerdict(folder) }))
     assert.deepEqual(read, JSON.parse(readFileSync(join(folder, `${name}.json`), "utf8")), name);
+});
+
+test("4dbc14c0: the run of a test's cluster keeps the test's failure, its events and its threshold", async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-test-run-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  cpSync("test/harness/stored/4dbc14c0", folder, { recursive: true });
+  const stored = readVerdict(folder);
+  const { headline, thresholds } = await checkRunFolder(folder, BUILT_IN);
+  assert.equal(headline, 'The test "The cache is current" failed: expected 2, but got 1');
+  assert.deepEqual([headline, thresholds], [stored.headline, stored.thresholds]);
+  assert.deepEqual(
+    thresholds?.map(({ verdict }) => verdict),
+    ["met"],
+  );
+  assert.match(readFileSync(await writeRunReport(folder), "utf8"), /the cache was stale/);
 });
