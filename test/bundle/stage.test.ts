@@ -145,3 +145,11 @@ test("an edit that is made during a build and then reverted does not stay in the
   project.build();
   assert.equal(project.read("dist/src/a.js"), "a");
 });
+
+test("the build stays incremental although the bundler replaces the compiled index", (t) => {
+  const project = new Project(t);
+  project.write("src/index.ts", "index");
+  project.build({ finish: () => project.write("dist/src/index.js", "from the bundle") });
+  project.write("src/a.ts", "edited");
+  assert.deepEqual(project.build(), ["src/a.ts"]);
+});
