@@ -13,7 +13,8 @@ export type Program = (typeof PROGRAMS)[number];
 
 /** A cache file starts with a CRC-32 of the bundle and of the rest of the file. */
 export const CHECKSUM_BYTES = 4;
-const WRITABLE_BY_OTHERS = 0o022;
+const WRITABLE_BY_GROUP = 0o020;
+const WRITABLE_BY_ALL = 0o002;
 
 /** The exports of compiled modules that a bundle uses in place of its own copies, by their paths in src. */
 export type SharedModules = Readonly<Record<string, object>>;
@@ -89,13 +90,15 @@ export function compileBundle(file: string): Script {
   return new Script(source.toString("latin1"), { filename: file, ...(cachedData !== null && { cachedData }) });
 }
 
-/** A cache is executable code, so it is ignored if any user but the bundle's owner could have written it. */
+/** A cache is executable code, so it is ignored if a user who cannot write the bundle could have written it. */
 function readCache(bundle: string, source: Uint8Array): Buffer | null {
   let descriptor: number | null = null;
   try {
     descriptor = fs.openSync(cacheFile(bundle), fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW);
-    const { uid, mode } = fs.fstatSync(descriptor);
-    if (uid !== fs.statSync(bundle).uid || (mode & WRITABLE_BY_OTHERS) !== 0) return null;
+    const [cache, script] = [fs.fstatSync(descriptor), fs.statSync(bundle)];
+    // With the umask 002, which is usual where each user has a group, npm lets that group write every file.
+    const allowed = cache.gid === script.gid ? script.mode & WRITABLE_BY_GROUP : 0;
+    if (cache.uid !== script.uid || (cache.mode & (WRITABLE_BY_GROUP | WRITABLE_BY_ALL) & ~allowed) !== 0) return null;
     const bytes = fs.readFileSync(descriptor);
     const cachedData = bytes.subarray(CHECKSUM_BYTES);
     return bytes.readUInt32LE() === checksumOf(source, cachedData) ? cachedData : null;

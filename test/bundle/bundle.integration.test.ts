@@ -37,13 +37,14 @@ test("the cache of faultline has only a part of its functions, and so is a fract
   assert.ok(fs.statSync(cacheFile(bundle)).size < fs.statSync(bundle).size / 2);
 });
 
-test("a cache is ignored unless it is intact, belongs to this source, and only the bundle's owner can write it", (t) => {
+test("a cache is ignored unless it is intact, belongs to this source, and only the bundle's writers can write it", (t) => {
   const folder = fs.mkdtempSync(join(tmpdir(), "faultline-bundle-"));
   t.after(() => fs.rmSync(folder, { recursive: true }));
   const bundle = join(folder, "a.bundle.js");
   const cache = cacheFile(bundle);
   const runAfter = (change: () => void): readonly unknown[] => {
     fs.writeFileSync(bundle, "1 + 1");
+    fs.chmodSync(bundle, 0o644);
     writeCodeCache(bundle);
     change();
     const script = compileBundle(bundle);
@@ -57,6 +58,10 @@ test("a cache is ignored unless it is intact, belongs to this source, and only t
     runAfter(() => fs.writeFileSync(bundle, "1 + 2")),
     [3, "compiled"],
   );
+  const letGroupWriteBoth = (): void => {
+    for (const file of [bundle, cache]) fs.chmodSync(file, 0o664);
+  };
+  assert.deepEqual(runAfter(letGroupWriteBoth), [2, "cached"]);
   const changes: Record<string, () => void> = {
     missing: () => fs.rmSync(cache),
     "another Node release's": () => fs.renameSync(cache, cache.replace(process.version, "v20.0.0")),
@@ -72,7 +77,13 @@ test("a cache is ignored unless it is intact, belongs to this source, and only t
       fs.renameSync(cache, `${cache}.moved`);
       fs.symlinkSync(`${cache}.moved`, cache);
     },
-    ...(process.getuid?.() === 0 && { "another user's": () => fs.chownSync(cache, 12345, 12345) }),
+    ...(process.getuid?.() === 0 && {
+      "another user's": () => fs.chownSync(cache, 12345, 12345),
+      "writable by another group": () => {
+        letGroupWriteBoth();
+        fs.chownSync(cache, 0, 12345);
+      },
+    }),
   };
   for (const [name, change] of Object.entries(changes)) assert.deepEqual(runAfter(change), [2, "compiled"], name);
 });
