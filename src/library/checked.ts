@@ -18,8 +18,8 @@ export interface OtherKeys<Value> {
   readonly [otherKeys]?: Value;
 }
 
-/** Resolves to `Parameter`. The other branch makes the compiler infer `Given`, by matching `Pattern`. */
-export type Inferring<Given, Parameter, Pattern = Given> = [Given] extends [UnknownKey<never>] ? Pattern : Parameter;
+/** Resolves to `Parameter`. The other branch is never taken, but makes the compiler infer `Given` from `Pattern`. */
+export type Inferring<Given, Parameter, Pattern = Given> = [Given, 0] extends [unknown, 1] ? Pattern : Parameter;
 
 /**
  * `Declared`, but with any string where `Given` has a widened one, and with anything where `Given` is untyped. A union
@@ -53,13 +53,16 @@ type Alternative<Given, Declared> = Declared extends string
 /** The strings that are not literals: `string`, and patterns such as `n${number}`. */
 type Widened<Given> = Given extends string ? (Record<never, never> extends Record<Given, 0> ? Given : never) : never;
 
-/** The items of a literal are checked one by one, so that a widened string in one does not excuse the others. */
+/**
+ * The items of a literal are checked one by one, so that a widened string in one does not excuse the others. Only a
+ * wrong literal is given a tuple type, because the compiler can infer a tuple from a spread and then refuse it as one.
+ */
 type Items<Given extends List, Item> = [Given] extends [never]
   ? readonly Item[]
-  : number extends Given["length"]
+  : Given[number][] extends Given
     ? readonly Expected<Given[number], Item>[]
-    : AreSame<EachItem<Given, Item>[number], Item> extends true
-      ? readonly Item[]
+    : [Given] extends [EachItem<Given, Item>]
+      ? readonly EachItem<Given, Item>[number][]
       : EachItem<Given, Item>;
 type EachItem<Given extends List, Item> = { readonly [Index in keyof Given]: Expected<Given[Index], Item> };
 
@@ -92,7 +95,9 @@ type Lookup<Given, Key extends keyof Given> = Key extends unknown ? Given[Key] :
 
 /** The compiler gives each object in a list the keys of the others, as `key?: undefined`. Those do not count. */
 export type KeysOf<Given> = Given extends unknown
-  ? keyof { [Key in keyof Given as 0 extends 1 & Given[Key] ? Key : [Given[Key]] extends [undefined] ? never : Key]: 0 }
+  ? keyof {
+      [Key in keyof Given as [unknown] extends [Given[Key]] ? Key : [Given[Key]] extends [undefined] ? never : Key]: 0;
+    }
   : never;
 
 /** `Declared` with any string in place of its choices, which an editor still offers. */

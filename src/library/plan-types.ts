@@ -51,7 +51,8 @@ type PlanFor<Source, WithPlugins> = [KeysOf<Source> & ("name" | "phases")] exten
   ? Partial<PlanOf<WithPlugins>>
   : PlanOf<WithPlugins>;
 
-type NamesPlugins<Source> = HasPlugins<KeysOf<Source>>;
+/** An optional key does not count, or a plan that is derived from a `PlanInput` could have any kind. */
+type NamesPlugins<Source> = Source extends { readonly plugins: unknown } ? true : false;
 type FaultOf<WithPlugins> = true extends WithPlugins ? FaultWithPlugins : FaultInput;
 type PlanOf<WithPlugins> = true extends WithPlugins ? PlanWithPlugins : PlanInput;
 

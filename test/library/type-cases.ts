@@ -70,6 +70,11 @@ export const VALID: Readonly<Record<string, string>> = {
     run(count > 1 ? "short" : { name: "a", phases });
     run({ name: "a", phases, faults: count > 1 ? [{ kill: { member: text } }] : [] });
     run({ name: "a", phases, ...(count > 1 && { faults: [{ kill: { member: text } }] }) });
+    run({ name: "a", phases, faults: [{ ring: {} }, ...(count > 1 ? [{ kill: { member: text } }] : [])] });
+    run({ name: "a", phases, faults: [...(count > 1 ? [{ ring: {} }] : []), { kill: { member: text } }] });
+    run({ name: "a", phases, faults: [{ ring: {} }, ...[{ kill: { member: text } }, { bridge: {} }]] });
+    run({ name: "a", phases, faults: [{ ring: {} }, ...[text].map((member) => ({ kill: { member } }))] });
+    run({ name: "a", phases, faults: [{ kill: { member: text } }, count > 1 && { ring: {} }].filter((one) => !!one) });
     launchCluster({ topology: count > 1 ? { sites: [text, "b"], rtt: text } : undefined });`,
   "undefined for what is optional": `
     cluster.inject({ partition: { isolate: "leader", as: undefined }, kill: undefined });
@@ -160,6 +165,7 @@ export const MISTAKES: Readonly<Record<string, readonly Mistake[]>> = {
   "a misspelt workload": [
     [inPlan(`«lokcs: { clients: 2 }`), /'lokcs'.*Did you mean to write 'locks'/],
     [`loadPlan({ name: "a", phases, «lease: {} }, { seed: 1 })`, /'lease'.*Did you mean to write 'leases'/],
+    [`const base: PlanInput = { name: "a" }; run({ ...base, «lokcs: {} })`, /Did you mean to write 'locks'/],
     [inPhase(`mix: { «putt: 1 }`), /'putt'.*Did you mean to write 'put'/],
   ],
   "a misspelt key": [
@@ -185,6 +191,11 @@ export const MISTAKES: Readonly<Record<string, readonly Mistake[]>> = {
     [`cluster.inject({ partition: { isolate: text, «as: "rejekt" } })`, /"rejekt".*Did you mean '"reject"'/],
     [`cluster.inject({ partition: { «isolate: [text, "n9"] } })`, /Type '"n9"' is not assignable to type '"n1"/],
     [inPlan(`faults: [{ kill: { member: text } }, { kill: { «member: "folower" } }]`), /Did you mean '"follower"'/],
+    [`cluster.inject({ latency: { «between: "member" } })`, /Did you mean '"members"'/],
+    [
+      `const faults = [{ kill: { member: "n1" } }]; ${inPlan(`«faults: [...faults, { kill: { member: "n0" } }]`)}`,
+      /"n0"/,
+    ],
     [inPlan(`checks: [«"linearisable"]`), /"linearisable".*Did you mean '"linearizable"'/],
     [inPlan(`keys: { «distribution: "zipf" }`), /"zipf"/],
     [inPlan(`«clientTls: "mutal"`), /Did you mean '"mutual"'/],
@@ -205,6 +216,7 @@ export const MISTAKES: Readonly<Record<string, readonly Mistake[]>> = {
     [`launchCluster({ topology: { sites: ["a", "b"], «rtt: 40 } })`, /'number' is not assignable to type 'Duration'/],
     [`launchCluster({ flags: { «"snapshot-count": [1] } })`, /'number\[\]' is not assignable/],
     [`const faults = [{ ring: {} }, { compact: { keep: "0" } }]; ${inPlan("«faults")}`, /'string' is not assignable/],
+    [`run("short", «1)`, /no properties in common with type 'RunOptions'/],
     [`run(«42)`, /'number'/],
   ],
   "a missing key": [

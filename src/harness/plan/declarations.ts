@@ -17,6 +17,9 @@ const SCALARS: Readonly<Record<string, string>> = {
   null: "null",
 };
 
+/** A pattern such as that of "n1/n2". As a plain string, it would hide a misspelt choice that may stand in its place. */
+const LINK = /^[^(|]*\\\/[^(|]*$/;
+
 const HEAD = [
   "// The build generates this file from the plan's JSON schema.",
   'import type { Duration } from "../base/duration.ts";\n',
@@ -40,6 +43,7 @@ function typeOf(schema: JsonSchema, path: readonly string[], interfaces: Interfa
     return properties !== undefined || schema.propertyNames?.enum !== undefined
       ? declareInterface(schema, path, interfaces)
       : `{ readonly [key: string]: ${typeOf(mapValueOf(schema, path), path, interfaces)} | undefined }`;
+  if (LINK.test(schema.pattern ?? "")) return `\`\${string}/\${string}\``;
   const scalar = SCALARS[type];
   assert(scalar !== undefined, `${path.join(".")}: no TypeScript type for ${JSON.stringify(schema)}`);
   return scalar;
