@@ -28,11 +28,13 @@ export type { LoadedPlan } from "./harness/run/plan-file.ts";
 export type { HistoryFormat } from "./harness/stored/import/formats.ts";
 export { etcdFlags } from "./harness/targets/command-line.ts";
 export type { MemberSettings, ServerBuild, TargetKind } from "./harness/targets/target.ts";
+// A project that emits declarations must be able to name every type that it can infer.
+export type { WithAnyStrings } from "./library/checked.ts";
 export {
   type LaunchOptions,
   launchCluster,
 } from "./library/cluster.ts";
-export type { FaultInput, PhaseInput, PlanInput, TopologyInput } from "./library/plan-input.ts";
+export type * from "./library/plan-input.ts";
 export type { FaultRequest } from "./library/plan-types.ts";
 export {
   type CheckOptions,

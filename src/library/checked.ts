@@ -73,13 +73,13 @@ type Fields<Given, Declared> = [Given] extends [never]
     : Named<Declared, { [Key in keyof Declared]: Expected<ValueAt<Given, Key>, Declared[Key]> }> &
         Undeclared<Given, Exclude<KeysOf<Given>, keyof Declared>, ValueAt<Declared, typeof otherKeys>>;
 
-/** For each of `Keys`, a type that either allows it or refuses it. */
+/** Allows those of the undeclared `Keys` that have a `Value`, and refuses the others. */
 type Undeclared<Given, Keys extends PropertyKey, Value> = Allowing<KeysWith<Given, Keys, Value>> &
   Refusing<Exclude<Keys, KeysWith<Given, Keys, Value>>>;
 type Allowing<Keys extends PropertyKey> = [Keys] extends [never] ? unknown : { readonly [Key in Keys]?: unknown };
 type Refusing<Keys> = [Keys] extends [never] ? unknown : UnknownKey<Keys>;
 
-/** Those of `Keys` whose value may be a `Value`. */
+/** Those of `Keys` whose value is a `Value` or is untyped. There are none if `Value` is `never`. */
 type KeysWith<Given, Keys, Value> = Keys extends unknown
   ? [ValueAt<Given, Keys> & Value] extends [never]
     ? never

@@ -6,6 +6,5 @@
 type Placeholder = Readonly<Record<string, unknown>>;
 
 export type FaultInput = Placeholder;
-export type PhaseInput = Placeholder;
 export type PlanInput = Placeholder;
 export type TopologyInput = Placeholder;

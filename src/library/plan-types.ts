@@ -21,6 +21,7 @@ export type HasPlugins<Keys> = "plugins" extends Keys ? true : false;
 
 export type CheckedFault<Fault, WithPlugins> = Checked<Fault, FaultOf<WithPlugins>>;
 export type CheckedFaults<Faults, WithPlugins> = Checked<Faults, readonly FaultOf<WithPlugins>[]>;
+/** A `TopologyRequest` has every key, but as an optional one. */
 export type CheckedTopology<Topology> = Checked<
   Topology,
   keyof TopologyInput extends KeysOf<Topology> ? Partial<TopologyInput> : TopologyInput

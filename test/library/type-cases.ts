@@ -126,6 +126,10 @@ export const VALID: Readonly<Record<string, string>> = {
     const first: Parameters<typeof launchCluster>[0] = { members: 1, prepareFor: [{ quota: {} }] };
     const second: Parameters<TestCluster["inject"]>[0] = { ring: {} };
     const third: Parameters<typeof run>[0] = "short";`,
+  "exports whose types are inferred": `
+    export const start = (options?: LaunchOptions) => launchCluster(options);
+    export const brief = (fault: FaultRequest) => ({ ...fault, duration: "1s" });
+    export const seeded = (plan: PlanInput) => ({ ...plan, seed: 1 });`,
   plugins: `
     const faults = [{ "slow-responses": { delay: "20ms" }, phase: "steady" }, { nemesis: { kinds: { mine: 1 } } }];
     run({ name: "a", phases, counter: {}, faults, checks: ["counter"] }, { plugins: [plugin] });

@@ -1,19 +1,22 @@
 /** Compiles a strict project against the built declarations, once, and tests the messages about each file. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { after, test } from "node:test";
 import { parse } from "yaml";
 import { filesUnder } from "../../src/bundle/files.ts";
 import { fileKindsOf } from "../../src/harness/plan/file-kind.ts";
+import { writeDocumentedFiles } from "../docs/files.ts";
 import { MISTAKES, PRELUDE, VALID } from "./type-cases.ts";
 
 const project = mkdtempSync(join(tmpdir(), "faultline-types-"));
 after(() => rmSync(project, { recursive: true, force: true }));
 mkdirSync(join(project, "node_modules"));
 symlinkSync(resolve("."), join(project, "node_modules/faultline"));
+
+writeFileSync(join(project, "package.json"), '{ "type": "module" }');
 
 const files: string[] = [];
 function add(code: string): string {
@@ -37,7 +40,21 @@ const shipped = filesUnder(".", "workloads")
     return { path, file: add(`run(${literal});\nconst a: PlanInput = ${literal};\nconst b = ${literal};\nrun(b);`) };
   });
 
-const FLAGS = `--noEmit --strict --exactOptionalPropertyTypes --module nodenext --target es2025 --pretty false
+// The manual's JavaScript tests are compiled as TypeScript. Its plugin has no annotations, so it gets a declaration.
+const documented = writeDocumentedFiles(project).filter((name) => name.endsWith(".test.mjs"));
+const examples = documented.map((name) => {
+  const file = `case-${name.replace(/mjs$/, "mts")}`;
+  renameSync(join(project, name), join(project, file));
+  files.push(file);
+  return file;
+});
+writeFileSync(
+  join(project, "counter.d.mts"),
+  'declare const plugin: import("faultline").Plugin; export default plugin;',
+);
+
+const FLAGS =
+  `--noEmit --declaration --strict --exactOptionalPropertyTypes --module nodenext --target es2025 --pretty false
   --typeRoots ${resolve("node_modules/@types")} --types node`.split(/\s+/);
 const { stdout, error } = spawnSync(resolve("node_modules/.bin/tsc"), [...FLAGS, ...files], {
   cwd: project,
@@ -78,6 +95,11 @@ test("every shipped plan compiles as an argument, with an annotation, and from a
     shipped.flatMap(({ path, file }) => messagesOf(file).map((message) => `${path}: ${message}`)),
     [],
   );
+});
+
+test("the manual's tests in JavaScript compile", () => {
+  assert.ok(examples.length > 0);
+  assert.deepEqual(examples.flatMap(messagesOf), []);
 });
 
 test("the declarations have the schema's descriptions as comments", () => {

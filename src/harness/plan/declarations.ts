@@ -17,7 +17,7 @@ const SCALARS: Readonly<Record<string, string>> = {
   null: "null",
 };
 
-/** A pattern such as that of "n1/n2". As a plain string, it would hide a misspelt choice that may stand in its place. */
+/** Matches the pattern of a link, such as "n1/n2". As a plain string, a link would hide a misspelt choice beside it. */
 const LINK = /^[^(|]*\\\/[^(|]*$/;
 
 const HEAD = [
