@@ -160,7 +160,7 @@ async function validatePlan(file: string, text: string, options: Options): Promi
   // Validation sends no requests, so remote endpoints do not need the user's confirmation here.
   const disposable = isDeclaredDisposable(plan.target) ? plan.target.name : undefined;
   if (isExternal(plan.target)) accessOf({ plan, registry }, { yes: true, disposable, runtime });
-  await refuseFlags(plan, registry);
+  await refuseFlags([{ plan, registry }]);
   const warnings = planWarnings(plan, registry);
   const plans = [
     plan.costs === undefined
@@ -193,7 +193,7 @@ async function validateSuite(file: string, text: string, written: object, option
   const suite = await loadSuite(file, overrides, text);
   const { name, leftOut } = suite;
   const entries = suite.entries.filter((entry) => !isBugPlan(entry));
-  for (const { plan, registry } of entries) await refuseFlags(plan, registry);
+  await refuseFlags(entries);
   const plans = entryGroups([...entries, ...leftOut]).flatMap((group) => {
     const [entry] = group;
     const { name, part, plan, registry, thresholds } = entry;

@@ -99,6 +99,21 @@ test("misspelt keys, values and metrics get a suggestion, at any depth of a plan
     });
 });
 
+test("an unknown flag in one of a suite's plans is refused under the name of that plan", async () => {
+  const suite = (flag: string): string =>
+    file(
+      "flags.yaml",
+      `name: flags
+budget: 1h
+plans:
+  - { plan: quickstart, set: { flags.snapshot-count: 9 } }
+  - { plan: locks, set: { flags.${flag}: 9 } }
+`,
+    );
+  assert.equal((await validate(suite("snapshot-count"), {})).plans.length, 2);
+  await assert.rejects(validate(suite("snapshot-cuont"), {}), { message: /^locks: flags: .*--snapshot-cuont/ });
+});
+
 test("a suite fails with the error of its plan, and a threshold file is checked against its plan", async () => {
   file("mine.yaml", PLAN.replace("checks", "cheks"));
   await assert.rejects(

@@ -35,8 +35,21 @@ export type MeasuredPlan = Pick<Plan, "phases" | "faults" | "apps" | "topology" 
 
 /** The standard names of the plan's metrics over all members, with their units: the list to show to users. */
 export function planMetrics(plan: Pick<Plan, "phases" | "faults" | "apps">): ReadonlyMap<string, MetricUnit> {
+  return metricsIn(listedScopes(plan), isPlanned);
+}
+
+/** The part of `planMetrics` that has the subjects and intervals with which these texts begin. */
+export function planMetricsFor(plan: MeasuredPlan, texts: readonly string[]): ReadonlyMap<string, MetricUnit> {
+  const isNamed = ({ what, where }: PlannedScope): boolean => {
+    const prefix = joinMetricName({ what, where, measure: "" });
+    return texts.some((text) => text.startsWith(prefix));
+  };
+  return metricsIn(listedScopes(plan).filter(isNamed), isPlanned);
+}
+
+function listedScopes(plan: Pick<Plan, "phases" | "faults" | "apps">): readonly PlannedScope[] {
   // Without faults, `healthy` only repeats the open-loop phases. So does `open-loop` if there are no others.
-  return metricsIn(plannedScopes(plan, plan.faults.length > 0, possibleSchedules(plan)), isPlanned);
+  return plannedScopes(plan, plan.faults.length > 0, possibleSchedules(plan));
 }
 
 function isPlanned(row: Measure, scope: PlannedScope): boolean {
@@ -45,9 +58,10 @@ function isPlanned(row: Measure, scope: PlannedScope): boolean {
 
 function metricsIn(scopes: readonly PlannedScope[], isIncluded: typeof isPlanned): Map<string, MetricUnit> {
   const metrics = new Map<string, MetricUnit>();
-  for (const scope of scopes)
-    for (const [measure, row] of measuresOf(scope))
-      if (isIncluded(row, scope)) metrics.set(joinMetricName({ ...scope, measure }), row.unit);
+  for (const scope of scopes) {
+    const prefix = joinMetricName({ ...scope, measure: "" });
+    for (const [measure, row] of measuresOf(scope)) if (isIncluded(row, scope)) metrics.set(prefix + measure, row.unit);
+  }
   return metrics;
 }
 
@@ -151,8 +165,12 @@ function mayBeOwnName(place: string | undefined): place is string {
   return place !== undefined && !isSide(place) && !NUMBERED.test(place);
 }
 
+const hasOwnNames = new WeakMap<ReadonlyMap<string, MetricUnit>, boolean>();
+
 /** `known` as a message about the metric `name` may quote it: an external cluster has the member that it names. */
 export function knownBeside(name: string, known: ReadonlyMap<string, MetricUnit>): ReadonlyMap<string, MetricUnit> {
+  if (!getOrAdd(hasOwnNames, known, () => known.keys().some((metric) => metric.includes(`@${OWN_NAME}.`))))
+    return known;
   const { place } = splitMetricName(name) ?? {};
   const metrics = new Map<string, MetricUnit>();
   for (const [metric, unit] of known) {
@@ -174,7 +192,9 @@ export function knownMetrics(plan: MeasuredPlan): ReadonlyMap<string, MetricUnit
 
 /** `knownMetrics` without the intervals that a run has only if a trigger fires late, or a condition heals early. */
 export function scheduledMetrics(plan: MeasuredPlan): ReadonlyMap<string, MetricUnit> {
-  return getOrAdd(scheduledByPlan, plan, () => inAllForms(plannedScopes(plan, true, []), plan));
+  return getOrAdd(scheduledByPlan, plan, () =>
+    possibleSchedules(plan).length === 0 ? knownMetrics(plan) : inAllForms(plannedScopes(plan, true, []), plan),
+  );
 }
 
 function inAllForms(pooled: readonly PlannedScope[], plan: MeasuredPlan): ReadonlyMap<string, MetricUnit> {

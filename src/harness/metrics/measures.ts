@@ -3,6 +3,7 @@
  * from a run's samples. A new measure needs its collector, a row here, and a case in the calibration test.
  */
 
+import { getOrAdd } from "../../base/get-or-add.ts";
 import { sum } from "../../base/sum.ts";
 import { type CostMetric, splitCostMetric } from "../model/costs.ts";
 import { plural } from "../model/format.ts";
@@ -506,6 +507,11 @@ function costRow(metric: CostMetric): Measure {
   };
 }
 
+type NamedRows = readonly (readonly [string, Measure])[];
+
+/** A plan can have tens of thousands of scopes, but they are of few kinds. */
+const standardRows = new Map<string, NamedRows>();
+
 /**
  * The rows that apply to a scope, each with the last part of its metric's name. The row of percentiles is repeated for
  * the standard ones and for `otherPercentiles`, such as "p75".
@@ -513,14 +519,19 @@ function costRow(metric: CostMetric): Measure {
 export function measuresOf(
   { subject, place, where }: Pick<Scope, "subject" | "place" | "where">,
   otherPercentiles: readonly string[] = [],
-): readonly (readonly [string, Measure])[] {
-  return Object.entries(MEASURES).flatMap(([name, row]) => {
-    if (!row.subjects.includes(subject) || (place !== undefined && !row.byPlace)) return [];
-    if (row.only === "comparisons" || (row.only === "run" && where !== WHOLE_RUN)) return [];
-    if (row !== MEASURES.percentile) return [[name, row] as const];
-    const names = new Set([...otherPercentiles, ...STANDARD_PERCENTILES.map((percentile) => `p${percentile}`)]);
-    return [...names].map((percentile) => [percentile, row] as const);
-  });
+): NamedRows {
+  const [hasPlace, isWholeRun] = [place !== undefined, where === WHOLE_RUN];
+  const select = (): NamedRows =>
+    Object.entries(MEASURES).flatMap(([name, row]) => {
+      if (!row.subjects.includes(subject) || (hasPlace && !row.byPlace)) return [];
+      if (row.only === "comparisons" || (row.only === "run" && !isWholeRun)) return [];
+      if (row !== MEASURES.percentile) return [[name, row] as const];
+      const names = new Set([...otherPercentiles, ...STANDARD_PERCENTILES.map((percentile) => `p${percentile}`)]);
+      return [...names].map((percentile) => [percentile, row] as const);
+    });
+  return otherPercentiles.length > 0
+    ? select()
+    : getOrAdd(standardRows, `${subject} ${hasPlace} ${isWholeRun}`, select);
 }
 
 function holdsLeases(plan: object): boolean {

@@ -1,6 +1,7 @@
 /** Parses thresholds, and evaluates them on the metrics of a run. */
 
 import { durationError, parseDurationMs } from "../../base/duration.ts";
+import { getOrAdd } from "../../base/get-or-add.ts";
 import { nearest } from "../../base/nearest.ts";
 import { sum } from "../../base/sum.ts";
 import { cpuLimitOf, type ReachedCpuLimit, reachedCpuLimit } from "../model/cores.ts";
@@ -26,7 +27,7 @@ import { isSide, SIDES } from "../model/sides.ts";
 import type { Threshold, ThresholdResult } from "../model/threshold.ts";
 import { isWorkloadSubject, type WorkloadSubject } from "../model/timings.ts";
 import { median } from "../stats/median.ts";
-import { knownBeside, knownMetrics, type MeasuredPlan, planMetrics, unitOf, whyTooShort } from "./known.ts";
+import { knownBeside, knownMetrics, type MeasuredPlan, planMetricsFor, unitOf, whyTooShort } from "./known.ts";
 import { isOfApplication, MEASURES, measureOf } from "./measures.ts";
 import { metricsOf } from "./metrics.ts";
 import { samplesNeeded } from "./percentiles.ts";
@@ -54,8 +55,8 @@ export function readThresholds(plan: MeasuredPlan & Pick<Plan, "thresholds">): {
   const { thresholds: texts = [] } = plan;
   if (texts.length === 0) return { thresholds: [], errors: [] };
   // Listing the metrics of every member and site would take most of the time that it takes to read a plan.
-  const overall = planMetrics(plan);
-  const known = texts.some((text) => typeof parseThreshold(text, overall) === "string") ? knownMetrics(plan) : overall;
+  const overall = planMetricsFor(plan, texts);
+  const known = texts.every((text) => isThreshold(text, overall)) ? overall : knownMetrics(plan);
   const read = texts.map((text) => parseThreshold(text, plan.isOfTest ? withOwnInterval(text, known, plan) : known));
   // A threshold whose interval is too short stays in the list: a derived plan is not validated, and must not pass
   // without it.
@@ -89,11 +90,20 @@ export function withMissingInterval(result: ThresholdResult, { stretches = [] }:
 
 /** Parses a threshold such as `put.steady.p99 < 50ms`. Returns an error message if it is invalid. */
 export function parseThreshold(text: string, known: KnownMetrics): Threshold | string {
+  return parseWith(text, known, unknownMetricText);
+}
+
+/** Whether `parseThreshold` accepts the text. This spares the search for a similar name if it does not. */
+export function isThreshold(text: string, known: KnownMetrics): boolean {
+  return typeof parseWith(text, known, (metric) => metric) !== "string";
+}
+
+function parseWith(text: string, known: KnownMetrics, unknownText: typeof unknownMetricText): Threshold | string {
   const match = FORM.exec(text.trim());
   if (match === null) return `"${text}" is not a threshold; write, for example, put.steady.p99 < 50ms`;
   const [, metric, comparison, limitText] = match as unknown as readonly [string, string, string, string];
   const unit = unitOf(metric, known);
-  if (unit === undefined) return unknownMetricText(metric, known);
+  if (unit === undefined) return unknownText(metric, known);
   if (refersToBaseline(text))
     return `${metric}: a single run has no history and so no baseline; put this threshold in a suite file`;
   const limit = limitOf(limitText, unit);
@@ -118,7 +128,7 @@ function hintFor(name: string, known: KnownMetrics): string {
   if (parts === null) return "; a name is SUBJECT.INTERVAL.MEASURE, such as put.steady.p99";
   const { measure } = parts;
   const needs = measureOf(name)?.needs;
-  if (needs !== undefined && ![...known.keys()].some((one) => one.endsWith(`.${measure}`)))
+  if (needs !== undefined && !known.keys().some((one) => one.endsWith(`.${measure}`)))
     return `; ${measure} needs ${needs}`;
   const workloadHint = workloadHintFor(parts, known);
   if (workloadHint !== null) return workloadHint;
@@ -126,7 +136,7 @@ function hintFor(name: string, known: KnownMetrics): string {
   if (placeHint !== null) return placeHint;
   const standard = [...known.keys()];
   const prefix = joinMetricName({ ...parts, measure: "" });
-  const measures = standard.flatMap((one) => (one.startsWith(prefix) ? [one.slice(prefix.length)] : []));
+  const measures = standard.filter((one) => one.startsWith(prefix)).map((one) => one.slice(prefix.length));
   if (measures.length > 0) {
     const meant = nearest(
       measure,
@@ -134,7 +144,7 @@ function hintFor(name: string, known: KnownMetrics): string {
     );
     return meant === null ? `; ${prefix.slice(0, -1)} has ${measures.join(", ")}` : `; did you mean ${prefix}${meant}?`;
   }
-  const all = standard.flatMap((one) => splitMetricName(one) ?? []);
+  const all = scopesIn(known);
   const nameIn = (where: string): string => joinMetricName({ ...parts, where });
   const intervals = [...new Set(all.map(({ where }) => where))];
   const measured = intervals.filter((where) => unitOf(nameIn(where), known) !== undefined);
@@ -143,7 +153,7 @@ function hintFor(name: string, known: KnownMetrics): string {
   const candidates =
     percentileOf(measure) === null
       ? standard
-      : standard.flatMap((one) => (one.endsWith(".p50") ? [one.replace(/p50$/, measure)] : []));
+      : standard.filter((one) => one.endsWith(".p50")).map((one) => one.replace(/p50$/, measure));
   const close = nearest(name, candidates);
   if (close !== null) return `; did you mean ${close}?`;
   if (measured.length > 0) return `; the intervals that have it are ${listText(measured)}`;
@@ -151,6 +161,25 @@ function hintFor(name: string, known: KnownMetrics): string {
   if (ofSubject.length > 0)
     return `; the intervals of ${parts.what} are ${listText(ofSubject.map(({ where }) => where))}`;
   return all.length === 0 ? "" : `; the subjects are ${listText(all.map(({ what }) => what))}`;
+}
+
+const scopesByMetrics = new WeakMap<KnownMetrics, readonly Omit<MetricName, "measure">[]>();
+
+/** The subjects, places and intervals of the metrics, in their order. Each hint searches them, and a plan has many. */
+function scopesIn(known: KnownMetrics): readonly Omit<MetricName, "measure">[] {
+  return getOrAdd(scopesByMetrics, known, () => {
+    const scopes: MetricName[] = [];
+    let prefix = "";
+    for (const name of known.keys()) {
+      // The measures of a scope follow each other, and only a percentile such as p99.9 has a dot.
+      if (prefix !== "" && name.startsWith(prefix) && !name.includes(".", prefix.length)) continue;
+      const parts = splitMetricName(name);
+      if (parts === null) continue;
+      scopes.push(parts);
+      prefix = name.slice(0, -parts.measure.length);
+    }
+    return scopes;
+  });
 }
 
 /** Whether the interval has all these faults among its own. A name may be cut short, as `partition` is. */
@@ -175,14 +204,14 @@ const SENDERS: Readonly<Record<WorkloadSubject, string>> = {
 
 /** Null unless the subject is spelt correctly, but no workload sends it. A similar name would be another request. */
 function workloadHintFor({ what }: MetricName, known: KnownMetrics): string | null {
-  if (!isWorkloadSubject(what) || [...known.keys()].some((name) => splitMetricName(name)?.what === what)) return null;
+  if (!isWorkloadSubject(what) || scopesIn(known).some((scope) => scope.what === what)) return null;
   return `; ${what} needs the workload ${SENDERS[what]}`;
 }
 
 /** Null unless the name's place is what is wrong with it. */
 function placeHintFor({ place, where }: MetricName, known: KnownMetrics): string | null {
   if (place === undefined) return null;
-  const names = [...known.keys()].flatMap((metric) => splitMetricName(metric) ?? []);
+  const names = scopesIn(known);
   const places = [...new Set(names.flatMap((name) => name.place ?? []))].sort();
   if (places.length === 0) return "; nothing is measured by member or site here";
   if (isSide(place)) {

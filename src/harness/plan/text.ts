@@ -1,6 +1,7 @@
 /** Reads the YAML of a plan or suite within size limits, and locates validation errors in it. */
 
 import { type Document, isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from "yaml";
+import { getOrAdd } from "../../base/get-or-add.ts";
 import { inStandardSpelling, type Position } from "../model/old-spellings.ts";
 import { PlanError } from "./error.ts";
 import { ALIASES_MAX, hiddenCauses, type LocatedError, structureErrors, syntaxErrors } from "./yaml-errors.ts";
@@ -30,7 +31,9 @@ const ERRORS_SHOWN = 20;
  * a syntax error or an exceeded limit.
  */
 export function readPlanText(text: string, file: string, what = "plan"): PlanText {
-  const lines = new LineCounter();
+  if (text.length > PLAN_MAX_BYTES)
+    throw new PlanError(`${file}: more than ${PLAN_MAX_BYTES >> 10} KiB: not a ${what}`);
+  const { document, lines, errors: malformed } = parseYaml(text);
   const refuse = (located: readonly LocatedError[], all: number = located.length): PlanError => {
     const shown = located.slice(0, ERRORS_SHOWN).map(([offset, message]) => {
       const { line, col } = lines.linePos(offset);
@@ -40,15 +43,8 @@ export function readPlanText(text: string, file: string, what = "plan"): PlanTex
     return new PlanError([...shown, ...(hidden > 0 ? [`${file}: and ${hidden} more errors`] : [])].join("\n"));
   };
 
-  if (text.length > PLAN_MAX_BYTES)
-    throw new PlanError(`${file}: more than ${PLAN_MAX_BYTES >> 10} KiB: not a ${what}`);
-  // Duplicate keys are detected below, because the library's own check takes quadratic time.
-  const document = parseDocument(text, { lineCounter: lines, merge: true, prettyErrors: false, uniqueKeys: false });
-  const syntax = syntaxErrors(document, text, (offset) => lines.linePos(offset).line);
-  if (syntax.length > 0) throw refuse(syntax);
+  if (malformed.length > 0) throw refuse(malformed);
   if (document.contents === null) throw new PlanError(`${file}: empty, not a ${what}`);
-  const form = structureErrors(document);
-  if (form.length > 0) throw refuse(form);
 
   return {
     value: toValue(document, file),
@@ -69,6 +65,31 @@ export function readPlanText(text: string, file: string, what = "plan"): PlanTex
       return refuse([...hints, ...places], hints.length + errors.length);
     },
   };
+}
+
+interface ParsedYaml {
+  readonly document: Document.Parsed;
+  readonly lines: LineCounter;
+  readonly errors: readonly LocatedError[];
+}
+
+/** The latest texts. Loading a plan reads it in several steps, and a suite does that for each entry and target. */
+const parsed = new Map<string, ParsedYaml>();
+let parsedLength = 0;
+
+function parseYaml(text: string): ParsedYaml {
+  return getOrAdd(parsed, text, () => {
+    parsedLength += text.length;
+    if (parsedLength > PLAN_MAX_BYTES) {
+      parsed.clear();
+      parsedLength = text.length;
+    }
+    const lines = new LineCounter();
+    // `structureErrors` detects duplicate keys, because the library's own check takes quadratic time.
+    const document = parseDocument(text, { lineCounter: lines, merge: true, prettyErrors: false, uniqueKeys: false });
+    const syntax = syntaxErrors(document, text, (offset) => lines.linePos(offset).line);
+    return { document, lines, errors: syntax.length > 0 ? syntax : structureErrors(document) };
+  });
 }
 
 /**

@@ -141,10 +141,11 @@ async function planOn(target: string, request: PlanRequest, options: LoadSuiteOp
   const fit = await withPromisedFailover(fitted, target, request, options);
   const shipped = shippedFile(argument);
   // Releases without fingerprints had neither option for suites, so their runs are no baseline for runs that use one.
+  const hasOption = options.runtime !== undefined || options.proxy !== undefined;
+  // Only a history needs to know, and it takes a second parse of the plan.
   const isRevised =
-    options.runtime !== undefined ||
-    options.proxy !== undefined ||
-    (shipped !== null && shipped === findPlan(argument) && isRevisedSinceRelease(shipped));
+    options.sendsNothing !== true &&
+    (hasOption || (shipped !== null && shipped === findPlan(argument) && isRevisedSinceRelease(shipped)));
   const fingerprint = { ...fingerprintOf(fit.plan, registry), ...(isRevised && { isRevised }) };
   return { argument, registry, fit: { ...fit, target, fingerprint } };
 }

@@ -68,16 +68,33 @@ export function restoresBackup({ faults }: Plan, registry: Registry): boolean {
   return faults.some(({ fault }) => kindOf(fault.kind, registry)?.restoresFrom?.(fault) === "backup");
 }
 
-/** Rejects with `RunError` if the target can tell without a cluster that it lacks one of the plan's flags. */
-export async function refuseFlags(plan: Plan, registry: Registry): Promise<void> {
-  if (isExternal(plan.target) || Object.keys(plan.flags ?? {}).length === 0) return;
-  const build = describeTarget(plan.target, registry.targets);
-  if (build.flagCheck === undefined) return;
+/** Rejects with `RunError` for a plan whose target can tell without a cluster that it lacks one of the flags. */
+export async function refuseFlags(
+  plans: readonly { readonly plan: Plan; readonly registry: Registry }[],
+): Promise<void> {
+  const checks = plans.flatMap(({ plan, registry }) => {
+    if (isExternal(plan.target) || Object.keys(plan.flags ?? {}).length === 0) return [];
+    const build = describeTarget(plan.target, registry.targets);
+    const command = build.flagCheck;
+    return command ? [{ name: plan.name, command, flags: formatFlags(build, memberFlags(plan, registry)) }] : [];
+  });
+  for (const same of Map.groupBy(checks, ({ command }) => command.join("\0")).values()) {
+    const { command } = same[0] as (typeof same)[number];
+    // One process checks the flags of all plans. Only if it refuses one does each plan need a process of its own.
+    const together = [...new Set(same.flatMap(({ flags }) => flags))];
+    if (same.length > 1 && (await refusalOf([...command, ...together])) === null) continue;
+    for (const { name, flags } of same) {
+      const refusal = await refusalOf([...command, ...flags]);
+      if (refusal !== null) throw new RunError(`${name}: flags: ${refusal}`, "usage");
+    }
+  }
+}
+
+function refusalOf(flagCheck: readonly string[]): Promise<string | null> {
   const options = { environment: process.env, signal: new AbortController().signal, timeoutMs: FLAG_CHECK_TIMEOUT_MS };
-  await runCommand([...build.flagCheck, ...formatFlags(build, memberFlags(plan, registry))], options).catch(
-    ({ stderr, message }: CommandFailure) => {
-      throw new RunError(`${plan.name}: flags: ${refusedFlag(stderr) ?? message}`, "usage");
-    },
+  return runCommand(flagCheck, options).then(
+    () => null,
+    ({ stderr, message }: CommandFailure) => refusedFlag(stderr) ?? message,
   );
 }
 

@@ -2,10 +2,11 @@
  * Distributes a suite's thresholds to its plans. Baseline thresholds are evaluated by the suite, which has the history.
  */
 
+import { assert } from "../../../base/assert.ts";
 import { nearest } from "../../../base/nearest.ts";
 import { knownMetrics, scheduledMetrics } from "../../metrics/known.ts";
 import { namesOwnOpenLoop } from "../../metrics/open-loop.ts";
-import { parseThreshold, refersToBaseline } from "../../metrics/thresholds.ts";
+import { isThreshold, parseThreshold, refersToBaseline } from "../../metrics/thresholds.ts";
 import { type ListedEntry, plansOf } from "../entry.ts";
 import { entryKind } from "../kinds/catalogue.ts";
 import { parseOnBaseline } from "../result/tracked.ts";
@@ -28,7 +29,7 @@ export function withThresholds(
     return message === null ? [] : [{ index, message }];
   });
   const recipients = texts.map((text) =>
-    recipientsAmong(eligible, text, (entry, listMetrics) => thresholdError(text, [entry], listMetrics) === null),
+    recipientsAmong(eligible, text, (entry, listMetrics) => appliesTo(entry, text, listMetrics)),
   );
   const entries = suite.entries.map((entry) => {
     if (!eligible.includes(entry)) return entry;
@@ -64,23 +65,24 @@ export function recipientsAmong(
   return overriding.length > 0 ? overriding : all;
 }
 
+function appliesTo(entry: ListedEntry, text: string, listMetrics: typeof knownMetrics): boolean {
+  const metrics = plansOf(entry).map(listMetrics);
+  if (!refersToBaseline(text)) return metrics.some((known) => isThreshold(text, known));
+  const metric = parseOnBaseline(text)?.metric;
+  return metric !== undefined && entry.part !== "search" && metrics.some((known) => known.has(metric));
+}
+
 /** Why this threshold applies to none of `entries`. Returns null if it applies to at least one. */
-export function thresholdError(
-  text: string,
-  entries: readonly ListedEntry[],
-  listMetrics: typeof knownMetrics = knownMetrics,
-): string | null {
-  const metricsOf = (some: readonly ListedEntry[]) =>
-    new Map(some.flatMap(plansOf).flatMap((plan) => [...listMetrics(plan)]));
-  const read = parseThreshold(text, metricsOf(entries));
-  if (typeof read !== "string") return null;
+export function thresholdError(text: string, entries: readonly ListedEntry[]): string | null {
+  if (entries.some((entry) => appliesTo(entry, text, knownMetrics))) return null;
+  const known = new Map(entries.flatMap(plansOf).flatMap((plan) => [...knownMetrics(plan)]));
+  const read = parseThreshold(text, known);
+  assert(typeof read === "string", "a threshold that no plan accepts is invalid for all of them together");
   if (!refersToBaseline(text)) return read;
   const metric = parseOnBaseline(text)?.metric;
   if (metric === undefined)
     return `"${text}" is not a threshold; expected, for example, put.steady.p99 < baseline + 10% or put.steady.throughput > baseline - 10%`;
-  if (metricsOf(entries.filter(({ part }) => part !== "search")).has(metric)) return null;
-  if (metricsOf(entries).has(metric))
-    return `${metric}: a search has no baseline, because each of its runs has a different seed`;
-  const close = nearest(metric, [...metricsOf(entries).keys()]);
+  if (known.has(metric)) return `${metric}: a search has no baseline, because each of its runs has a different seed`;
+  const close = nearest(metric, [...known.keys()]);
   return `unknown metric "${metric}", or one that the history cannot track${close === null ? "" : `; did you mean ${close}?`}`;
 }

@@ -156,7 +156,9 @@ function differentialErrors(
 }
 
 function metricErrors(data: SuiteSettings, plans: readonly ListedEntry[]): readonly ValidationError[] {
-  const known = plans.map((entry) => plansOf(entry).flatMap((plan) => [...knownMetrics(plan).keys()]));
+  const namesIn = (entry: ListedEntry) => plansOf(entry).flatMap((plan) => [...knownMetrics(plan).keys()]);
+  const isTracking = [data, ...data.plans].some(({ metrics = [] }) => metrics.length > 0);
+  const known = isTracking ? plans.map(namesIn) : [];
   const count = plans.reduce((sum, { metrics }) => sum + metrics.length, 0);
   const isIdleGate =
     data.regressions === "fail" &&

@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { knownMetrics } from "../../metrics/known.ts";
-import { parseThreshold, refersToBaseline } from "../../metrics/thresholds.ts";
+import { isThreshold, refersToBaseline } from "../../metrics/thresholds.ts";
 import { type Entry, type FitOnTarget, isBugPlan, type ListedEntry, limitsOf } from "../entry.ts";
 import { limitErrors } from "../file/limits.ts";
 import { isSelfCheck } from "../kinds/catalogue.ts";
@@ -36,7 +36,7 @@ function refusesGate({ plan }: FitOnTarget, entry: ListedEntry): boolean {
   const own = entry.thresholds.filter((text) => !refersToBaseline(text));
   const limits = limitsOf(entry);
   return (
-    own.some((text) => typeof parseThreshold(text, knownMetrics(plan)) === "string") ||
+    own.some((text) => !isThreshold(text, knownMetrics(plan))) ||
     (limits.length > 0 && limitErrors(limits, plan)?.length !== 0)
   );
 }
