@@ -1,15 +1,15 @@
 /** Opens the history of a run folder, whether it is whole or in epochs. */
+import { readBytes } from "../../env/node/text-files.ts";
 import type { HistoryHeader, HistoryRecord } from "../model/history.ts";
 import { epochFolder, isInEpochs, keptEpochs, readEpochsHeader, truncatedEpochError } from "./epochs/files.ts";
-import { HistoryError, openHistory } from "./reader.ts";
-import { historyOf, readVerdict } from "./run-files.ts";
+import { HistoryError, type LineFilter, openHistory } from "./reader.ts";
+import { historyOf, isUnfinished, readVerdict } from "./run-files.ts";
 import { untilKilled } from "./unfinished.ts";
 
 /** Reports and packs show the records this close to a finding. */
 const REACH_NS = 30e9;
 const EPOCHS_READ_MAX = 64;
-
-type LineFilter = (line: string) => boolean;
+const CHUNK_BYTES = 256 * 1024;
 
 /**
  * Of a run in epochs, `records` has only the kept epochs around the findings of its verdict, since all of them could
@@ -20,7 +20,10 @@ export async function openRunHistory(
   isWanted?: LineFilter,
 ): Promise<{ readonly header: HistoryHeader; readonly records: AsyncIterable<HistoryRecord> }> {
   if (isInEpochs(folder)) return { header: await readEpochsHeader(folder), records: aroundFindings(folder, isWanted) };
-  const { header, records } = await openHistory(historyOf(folder), undefined, isWanted);
+  const file = historyOf(folder);
+  // The history of a killed run breaks off, and its last chunk is then lost.
+  const chunkBytes = isUnfinished(folder) ? undefined : CHUNK_BYTES;
+  const { header, records } = await openHistory(file, readBytes(file, chunkBytes), isWanted);
   return { header, records: untilKilled(folder, records) };
 }
 
@@ -54,7 +57,7 @@ async function* aroundFindings(folder: string, isWanted?: LineFilter): AsyncGene
   for (const { epoch } of near.slice(0, EPOCHS_READ_MAX)) {
     const file = historyOf(epochFolder(folder, epoch));
     try {
-      yield* (await openHistory(file, undefined, isWanted)).records;
+      yield* (await openHistory(file, readBytes(file, CHUNK_BYTES), isWanted)).records;
     } catch (error) {
       throw error instanceof HistoryError && error.truncated ? truncatedEpochError(file) : error;
     }

@@ -35,6 +35,12 @@ interface HistoryFile<Item = HistoryRecord> {
 }
 
 /**
+ * Chooses the lines to parse, which is most of the cost of reading. It is called in file order, once the consumer has
+ * taken the records before the line. With `parse`, it can parse an operation's line itself, at any later time.
+ */
+export type LineFilter = (line: string, parse: () => HistoryRecord | DeliveriesRecord | null) => boolean;
+
+/**
  * Opens a history file, or standard input for "-". Accepts gzip or plain text in any encoding that `TextReader`
  * supports, blank lines, and a missing final newline. Throws `HistoryError`, or a system error if the file cannot be
  * read. `bytes` is the file's content, if the caller has already opened it. Records whose line `isWanted` rejects are
@@ -43,7 +49,7 @@ interface HistoryFile<Item = HistoryRecord> {
 export function openHistory(
   file: string,
   bytes: AsyncIterable<Uint8Array> = readBytes(file),
-  isWanted?: (line: string) => boolean,
+  isWanted?: LineFilter,
 ): Promise<HistoryFile> {
   return open(file, bytes, { isWanted, unpacks: true }) as Promise<HistoryFile>;
 }
@@ -62,8 +68,23 @@ export function hasNoDeliveries(line: string): boolean {
   return !line.startsWith('{"type":"deliveries"');
 }
 
+/** A filter for readers of some types of record. It also passes any line that does not look like a record. */
+export function hasType(...types: readonly HistoryRecord["type"][]): (line: string) => boolean {
+  const other = new RegExp(`^\\{"type":"(?!(?:${types.join("|")})")[a-z-]+",`);
+  return (line) => !other.test(line) || !line.endsWith("}");
+}
+
+/** A filter for readers of the operations with these ids. Like `hasType`, it may pass other lines too. */
+export function hasOperation(ids: ReadonlySet<number>): (line: string) => boolean {
+  const isOperation = hasType("operation");
+  return (line) => {
+    const id = /^\{"type":"operation","id":(\d+),/.exec(line)?.[1];
+    return id === undefined ? isOperation(line) : ids.has(Number(id)) || !line.endsWith("}");
+  };
+}
+
 interface Reading {
-  readonly isWanted: ((line: string) => boolean) | undefined;
+  readonly isWanted: LineFilter | undefined;
   readonly unpacks: boolean;
   readonly admitList?: DecoderOptions["admitList"];
 }
@@ -111,13 +132,16 @@ async function* recordsOf(
     if (lists === null) return readRecord(input, line);
     return isListLine(input) ? lists.read(input) : readLine(input, line);
   };
-  // A later list may repeat the keys of one that is not wanted.
-  const isNeeded = (line: string): boolean => isWanted(line) || line.startsWith('{"type":"list-keys"');
+  const recordIn = (line: string, at: number): ReturnType<typeof read> => {
+    const parse = (): ReturnType<typeof read> => parseLine(name, at, line, read);
+    // A later list may repeat the keys of one that is not wanted.
+    return isWanted(line, parse) || line.startsWith('{"type":"list-keys"') ? parse() : null;
+  };
   // The `finally` also closes the file when the consumer stops early.
   try {
     for (let lines = first; ;) {
       for (const line of lines) {
-        const record = !isBlank(line) && isNeeded(line) ? parseLine(name, number, line, read) : null;
+        const record = isBlank(line) ? null : recordIn(line, number);
         if (record?.type === "deliveries" && unpacks) for (const event of unpackDeliveries(record)) yield event;
         else if (record !== null) yield record;
         number++;

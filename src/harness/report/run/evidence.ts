@@ -14,7 +14,7 @@ import type { Evidence } from "../../model/outcome.ts";
 import { redact } from "../../secrets/known.ts";
 import type { ConfinedPath } from "../../stored/confined-path.ts";
 import { openRunHistory } from "../../stored/open-run.ts";
-import { hasNoDeliveries } from "../../stored/reader.ts";
+import { hasOperation } from "../../stored/reader.ts";
 import { logOf, readAppRecords, readEvents, readPlan, readSamples, readVerdict } from "../../stored/run-files.ts";
 import { eventText } from "../text/event.ts";
 import { goroutineExcerpt } from "./goroutines.ts";
@@ -75,7 +75,7 @@ export async function readEvidence(folder: string, crashTexts: readonly string[]
   const samples = readSamples(folder);
   const findings = verdict.checks.flatMap((check) => check.findings.slice(0, FINDINGS_MAX));
   const involved = new Set(findings.flatMap(({ operations }) => operations));
-  const { header, records } = await openRunHistory(folder, hasNoDeliveries);
+  const { header, records } = await openRunHistory(folder, involved.size === 0 ? undefined : hasOperation(involved));
   const operations: string[] = [];
   for await (const record of records) {
     // Crashes and outages need no operations. Otherwise read to the end, because only that detects a damaged file.

@@ -9,7 +9,7 @@ import { type FaultSpan, faultSpans } from "../../model/fault-spans.ts";
 import type { CustomRecord, IdentityRecord, LeaseRecord } from "../../model/history.ts";
 import type { Implementation } from "../../model/store-traits.ts";
 import { openRunHistory } from "../../stored/open-run.ts";
-import { hasNoDeliveries } from "../../stored/reader.ts";
+import { hasType } from "../../stored/reader.ts";
 import { logOf, readEvents, readSamples, readVerdict } from "../../stored/run-files.ts";
 import { shapeOf } from "../document/text-shape.ts";
 import { type LogLine, type MemberLog, readMemberLog } from "./member-log.ts";
@@ -126,7 +126,7 @@ export async function readLeaseEvidence(folder: string, history?: LeaseHistory):
 }
 
 async function readLeases(folder: string): Promise<LeaseHistory> {
-  const { header, records } = await openRunHistory(folder, hasNoDeliveries);
+  const { header, records } = await openRunHistory(folder, hasType("lease", "identity", "custom"));
   const leases: LeaseRecord[] = [];
   const identities: IdentityRecord[] = [];
   const custom: CustomRecord[] = [];

@@ -29,6 +29,14 @@ export class Nearest<Item> {
     return { items: this.#kept.slice(0, max).map(({ item }) => item), reach };
   }
 
+  /** The same selection, with each item converted. */
+  map<Other>(convert: (item: Item) => Other): Nearest<Other> {
+    this.#prune();
+    const mapped = new Nearest<Other>(this.#max, this.#reach);
+    mapped.#kept = this.#kept.map(({ distance, item }) => ({ distance, item: convert(item) }));
+    return mapped;
+  }
+
   #prune(): void {
     this.#kept.sort((a, b) => a.distance - b.distance);
     this.#reach = this.#kept[this.#max]?.distance ?? this.#reach;

@@ -2,7 +2,7 @@
 
 import { type OperationRecord, packsEvents } from "../../../model/history.ts";
 import { openRunHistory, readRunHeader } from "../../../stored/open-run.ts";
-import { hasNoDeliveries } from "../../../stored/reader.ts";
+import { hasNoDeliveries, hasOperation, type LineFilter } from "../../../stored/reader.ts";
 import { type DrawnRecord, type DrawnStep, isDrawnRecord, touches } from "../step-records.ts";
 import { Nearest } from "./nearest.ts";
 
@@ -10,6 +10,11 @@ export const RELATED_MAX = 400;
 export const OTHERS_MAX = 1200;
 /** Operations further than this from every step are not shown. */
 const REACH_NS = 5e9;
+/** The lines of operations and watch events, which are most of a history, unless their key has escapes. */
+const OPERATION_LINE = /^\{"type":"operation",.*?"key":"([^"\\]*)".*?"startNs":(\d+),"endNs":(\d+),/;
+const EVENT_LINE = /^\{"type":"event",.*?"atNs":(\d+),"kind":"\w+","key":"([^"\\]*)"/;
+/** An unparsed line retains the chunk that it was cut from, so one this far from the last is parsed at once. */
+const SPARSE_LINES = 64;
 
 /** The steps of one counterexample, and the keys and leases that it is about. */
 export interface IncidentScope {
@@ -30,11 +35,7 @@ export async function readOperations(
 ): Promise<ReadonlyMap<number, OperationRecord>> {
   const found = new Map<number, OperationRecord>();
   if (ids.size === 0) return found;
-  const isWanted = (line: string): boolean => {
-    const id = /"id":(\d+),/.exec(line)?.[1];
-    return id === undefined ? hasNoDeliveries(line) : ids.has(Number(id));
-  };
-  const { records } = await openRunHistory(folder, isWanted);
+  const { records } = await openRunHistory(folder, hasOperation(ids));
   for await (const record of records) {
     if (record.type === "operation" && ids.has(record.id)) found.set(record.id, record);
     if (found.size === ids.size) break;
@@ -47,21 +48,27 @@ export async function readSurroundings(
   folder: string,
   subjects: readonly IncidentScope[],
 ): Promise<readonly Surroundings[]> {
-  const all = subjects.map((subject) => ({
-    ...subject,
-    times: subject.steps.flatMap(({ startNs, endNs }) => [startNs, endNs]),
-    related: new Nearest<DrawnRecord>(RELATED_MAX, REACH_NS),
-    others: new Nearest<DrawnRecord>(OTHERS_MAX, REACH_NS),
-  }));
+  const all = subjects.map((subject) => new Selection(subject));
   const times = all.flatMap(({ times }) => times);
-  if (times.length === 0) return all;
+  if (times.length === 0) return all.map((one) => one.result());
   // Operations are stored in order of their call, but other records in order of their return: hence twice the reach.
   const untilNs = Math.max(...times) + 2 * REACH_NS;
   // A `deliveries` line may follow much later requests, so only a later delivery shows that nothing near is to come.
   const isPacked = packsEvents(await readRunHeader(folder));
   const lastType = isPacked ? "event" : "operation";
-  // Parsing is most of the cost of reading, so lines that are far from every step are skipped by their text.
-  const isWanted = (line: string): boolean => {
+  // Nearer lines displace nearly all of those within reach, so each is parsed only if it is still there in the end.
+  const defer = (type: string, key: string, startNs: number, endNs: number, parse: () => unknown): boolean => {
+    if (type === lastType && startNs > untilNs) return true;
+    for (const one of all) one.add(startNs, endNs, parse as () => DrawnRecord, key);
+    return false;
+  };
+  const isWanted: LineFilter = (line, parse) => {
+    const operation = OPERATION_LINE.exec(line);
+    if (operation !== null)
+      return defer("operation", operation[1] as string, Number(operation[2]), Number(operation[3]), parse);
+    const event = EVENT_LINE.exec(line);
+    if (event !== null) return defer("event", event[2] as string, Number(event[1]), Number(event[1]), parse);
+    // Other lines are skipped if they are far from every step.
     const [, start, end = start] = /"startNs":(\d+),"endNs":(\d+),/.exec(line) ?? /"atNs":(\d+),/.exec(line) ?? [];
     if (start === undefined) return true;
     const fromNs = Number(start) - REACH_NS;
@@ -74,17 +81,47 @@ export async function readSurroundings(
     if (!isDrawnRecord(record)) continue;
     const [startNs, endNs] = record.type === "event" ? [record.atNs, record.atNs] : [record.startNs, record.endNs];
     if (record.type === lastType && startNs > untilNs) break;
-    for (const { steps, keys, times, related, others } of all) {
-      let distance = Number.POSITIVE_INFINITY;
-      for (const ns of times) distance = Math.min(distance, Math.abs(startNs - ns), Math.abs(endNs - ns));
-      if (distance >= REACH_NS) continue;
-      if (distance === 0 && steps.some((step) => isSame(step, record, startNs, endNs))) continue;
-      if (keys.some((key) => touches(record, key))) related.add(distance, record);
-      // Every other lease would need a lane of its own.
-      else if (record.type !== "lease" && record.type !== "lock") others.add(distance, record);
-    }
+    for (const one of all) one.add(startNs, endNs, () => record);
   }
-  return all;
+  return all.map((one) => one.result());
+}
+
+/** Selects the surroundings of one subject. */
+class Selection {
+  readonly times: readonly number[];
+  readonly #subject: IncidentScope;
+  readonly #related = { nearest: new Nearest<() => DrawnRecord>(RELATED_MAX, REACH_NS), lastAdded: 0 };
+  readonly #others = { nearest: new Nearest<() => DrawnRecord>(OTHERS_MAX, REACH_NS), lastAdded: 0 };
+  #added = 0;
+
+  constructor(subject: IncidentScope) {
+    this.#subject = subject;
+    this.times = subject.steps.flatMap(({ startNs, endNs }) => [startNs, endNs]);
+  }
+
+  /** Given the `key` of an operation or an event, it rarely calls `read`. */
+  add(startNs: number, endNs: number, read: () => DrawnRecord, key?: string): void {
+    const { steps, keys } = this.#subject;
+    let distance = Number.POSITIVE_INFINITY;
+    for (const ns of this.times) distance = Math.min(distance, Math.abs(startNs - ns), Math.abs(endNs - ns));
+    if (distance >= REACH_NS) return;
+    if (distance === 0 && steps.some((step) => isSame(step, read(), startNs, endNs))) return;
+    const isRelated = key === undefined ? keys.some((one) => touches(read(), one)) : keys.includes(key);
+    // Every other lease would need a lane of its own.
+    if (!isRelated && key === undefined && ["lease", "lock"].includes(read().type)) return;
+    const group = isRelated ? this.#related : this.#others;
+    const isSparse = ++this.#added - group.lastAdded > SPARSE_LINES;
+    group.lastAdded = this.#added;
+    group.nearest.add(distance, isSparse ? constant(read()) : read);
+  }
+
+  result(): Surroundings {
+    return { related: this.#related.nearest.map((read) => read()), others: this.#others.nearest.map((read) => read()) };
+  }
+}
+
+function constant<Value>(value: Value): () => Value {
+  return () => value;
 }
 
 function isSame(step: DrawnStep, record: DrawnRecord, startNs: number, endNs: number): boolean {
