@@ -1,5 +1,6 @@
 /** `faultline merge`: its options, and the result that it publishes. */
 
+import { incrementalReader } from "../../harness/stored/suite-history.ts";
 import { mergeFolders } from "../../harness/suite/folder/merge-folders.ts";
 import { suiteRunResult } from "../../harness/suite/result/outputs.ts";
 import { type Command, defineCommand } from "../shared/command.ts";
@@ -28,5 +29,8 @@ export const MERGE: Command = defineCommand({
     open: OPEN,
     ...TRACKER_OPTIONS,
   },
-  run: async ({ folders, out, maxAge }) => suiteRunResult(mergeFolders(folders, out, maxAge), out),
+  async run({ folders, out, maxAge }) {
+    const readHistory = incrementalReader();
+    return suiteRunResult(mergeFolders(folders, out, maxAge, readHistory), out, out, readHistory);
+  },
 });

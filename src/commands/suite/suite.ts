@@ -9,7 +9,7 @@ import type { Shard } from "../../harness/model/suite-run.ts";
 import { noSuchSuite } from "../../harness/plan/shipped.ts";
 import { randomSeed } from "../../harness/run/plan-file.ts";
 import { requireConfined } from "../../harness/stored/confined-path.ts";
-import { readSuiteHistory } from "../../harness/stored/suite-history.ts";
+import { incrementalReader } from "../../harness/stored/suite-history.ts";
 import { isGranted } from "../../harness/suite/access.ts";
 import type { Attempt } from "../../harness/suite/attempt.ts";
 import { PARTIAL_FOLDER, withOnly } from "../../harness/suite/file/partial.ts";
@@ -95,7 +95,8 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
     throw new CommandError("--only cannot be combined with --shard, because a partial run cannot be merged");
   const plugins = { registry: await registryOf(options), pluginArguments: line.words(PLUGIN_OPTIONS) };
   const { access, variables } = takeAccess(options, line.words(SUITE_ACCESS_OPTIONS), plugins.registry) ?? {};
-  const history = shard.of > 1 ? null : () => readSuiteHistory(options.out).suiteRuns;
+  const readHistory = incrementalReader();
+  const history = shard.of > 1 ? null : () => readHistory(options.out).suiteRuns;
   const whole = await loadSuite(file, { ...options, ...plugins, access, history, runtime: imposedRuntime(options) });
   refuseSecondCluster(whole, plugins.registry);
   const suite = options.only === undefined ? whole : withOnly(whole, options.only);
@@ -128,6 +129,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
       suite,
       reportsDir,
       baselineDir: options.out,
+      readHistory,
       seed: options.seed ?? null,
       shard,
       randomSeed,
@@ -146,7 +148,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
       ? await runSuiteInPods({ ...common, sharesNodes }, await fanOutRuntime(`suite ${suite.name}`, options, context))
       : await runSuite({ ...common, run: runInChild, probe: probeHost });
     // Publish here, so that the advice after an interrupt is the last line.
-    const exitCode = await publishResult(suiteRunResult(suiteRun, reportsDir, options.out), options);
+    const exitCode = await publishResult(suiteRunResult(suiteRun, reportsDir, options.out, readHistory), options);
     if (context.interruption.by !== null)
       context.progress.log("interrupted: the same command resumes this suite run, and --new starts over");
     return exitCode;

@@ -4,6 +4,8 @@
  * use the table in reverse. A word is renamed only at its position, so a phase's name or a plugin's key never is.
  */
 
+import { withFields, withItems } from "./copy-on-write.ts";
+
 /** Maps old spellings to standard ones. */
 type Words = Readonly<Record<string, string>>;
 type Fields = Readonly<Record<string, unknown>>;
@@ -22,6 +24,8 @@ export interface Position {
 }
 
 const MEASURES: Words = { rate: "throughput", unanswered: "errors", longest: "max", p999: "p99.9" };
+/** Most texts have no old measure, and a suite history has millions of them. */
+const ANY_OLD_MEASURE = new RegExp(`\\.(?:${Object.keys(MEASURES).join("|")})`);
 export const OLD_PLAN = { name: "promises", standard: "safety" } as const;
 
 /** A metric's name, or a text that has some, such as a threshold. */
@@ -113,22 +117,29 @@ export function standardSetting(path: string): { readonly path: string; readonly
 /** Learns of a key that was renamed. `path` ends in the standard key, which the map may have had too. */
 type OnRenamed = (path: Path, oldKey: string, hasBoth: boolean) => void;
 
-/** A copy of `value` in the standard spellings. */
+/** `value` in the standard spellings. It is not modified, and the parts without an old spelling are not copied. */
 export function inStandardSpelling<Value>(value: Value, position: Position, onRenamed?: OnRenamed): Value {
-  const visit = (node: unknown, at: Position | undefined, path: Path): unknown => {
-    if (at === undefined) return node;
+  const path: PropertyKey[] = [];
+  const visit = (node: unknown, at: Position): unknown => {
     if (typeof node === "string") return at.text?.(node) ?? lookUp(at.values, node) ?? node;
-    if (Array.isArray(node)) return node.map((item, i) => visit(item, at, [...path, i]));
+    if (Array.isArray(node)) return withItems(node, (item, i) => visitUnder(i, item, at));
     if (!isMap(node)) return node;
     const { keys, under } = at.choose?.(node) ?? at;
-    const entries = Object.entries(node).map(([written, field]) => {
+    const standardKey = (written: string): string => {
       const key = lookUp(keys, written) ?? written;
       if (key !== written) onRenamed?.([...path, key], written, Object.hasOwn(node, key));
-      return [key, visit(field, lookUp(under, key), [...path, key])];
-    });
-    return Object.fromEntries(entries);
+      return key;
+    };
+    return withFields(node, standardKey, (field, _, key) => visitUnder(key, field, lookUp(under, key)));
   };
-  return visit(value, position, []) as Value;
+  const visitUnder = (step: PropertyKey, node: unknown, at: Position | undefined): unknown => {
+    if (at === undefined) return node;
+    path.push(step);
+    const standard = visit(node, at);
+    path.pop();
+    return standard;
+  };
+  return visit(value, position) as Value;
 }
 
 /** A copy of `value` with the old keys and values, in unchanged order. */
@@ -144,6 +155,7 @@ export function inOldSpelling(value: unknown, position: Position | undefined): u
 }
 
 export function withStandardMeasures(text: string): string {
+  if (!ANY_OLD_MEASURE.test(text)) return text;
   return Object.entries(MEASURES).reduce((result, [old, standard]) => replaceMeasure(result, old, standard), text);
 }
 

@@ -158,7 +158,10 @@ function storedValuesOf(plan: Plan, records: readonly AppRecord[]): StoredValues
   return new StoredValues(plan.apps ?? [], records, (text) => known.withheld.wordSpansIn(text), published);
 }
 
-/** A copy of a text or of plain data without secrets. Call it before rendering, and never on the input of a check. */
+/**
+ * A text or plain data without secrets, which shares the unchanged parts with `value`. Call it before rendering, and
+ * never on the input of a check.
+ */
 export function redact<Value>(value: Value): Value {
   return known.data(value);
 }

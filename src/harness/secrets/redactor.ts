@@ -1,19 +1,20 @@
 /** Replaces secrets and withheld values in texts and in data. */
 
 import { getOrAdd } from "../../base/get-or-add.ts";
+import { withFields, withItems } from "../model/copy-on-write.ts";
 import { assignmentsIn, credentialsIn, isCode, namedWord, PRIVATE_KEY, REDACTED, secretOf } from "./find.ts";
 import { type Span, spansOf, spellingsOf, WORD_MIN_LENGTH, withoutSpans } from "./spans.ts";
 import { WithheldValues } from "./withheld.ts";
 
 const SECRETS_MAX = 100_000;
 
-/** The fields that quote users and their programs. In any other, a single word is an identifier or a path. */
-const QUOTING_FIELD = /^(text|output|details|key|value|viewed|stored|env|command|prepare|verify)$/;
-const IDENTIFIER = /^[\w./@=+:,-]*$/;
 /** The fields that have an application's variables, or the words of a command. */
-const SUPPLIED_FIELD = /^(env|command|prepare|verify)$/;
+const SUPPLIED_FIELDS = new Set(["env", "command", "prepare", "verify"]);
+/** The fields that quote users and their programs. In any other, a single word is an identifier or a path. */
+const QUOTING_FIELDS = new Set(["text", "output", "details", "key", "value", "viewed", "stored", ...SUPPLIED_FIELDS]);
+const IDENTIFIER = /^[\w./@=+:,-]*$/;
 /** The fields by which a stored record is matched with its baseline and its folder. Folder names show them anyway. */
-const IDENTITY_FIELD = /^(plan|target|suite|night|folder|report)$/;
+const IDENTITY_FIELDS = new Set(["plan", "target", "suite", "night", "folder", "report"]);
 /** A name, a path or a built-in target. A plugin's target, `NAME=ARGUMENT`, may hold a real secret. */
 const IDENTITY_VALUE = /^((etcd|ts)=)?[\w./@+-]+$/;
 /** Matches the names whose values are replaced even if they are unknown. A log's `token=7` is a fencing token. */
@@ -60,49 +61,47 @@ export class Redactor {
   }
 
   /**
-   * A copy of plain data with its texts redacted. Numbers and identifiers keep their values, so that the password
-   * "pass" cannot change an outcome. An object that occurs twice is copied once.
+   * Plain data with its texts redacted. The parts without a secret are not copied. Numbers and identifiers keep their
+   * values, so that the password "pass" cannot change an outcome. An object that occurs twice is copied at most once.
    */
   data<Value>(value: Value): Value {
     const copies = new Map<object, unknown>();
     const words = new Map<string, string>();
-    const unquoted = (text: string): string => {
-      if (!words.has(text)) words.set(text, this.text(text, IDENTIFIER.test(text)));
-      return words.get(text) as string;
-    };
+    const unquoted = (text: string): string => getOrAdd(words, text, () => this.text(text, IDENTIFIER.test(text)));
     const keys = new Map<string, string>();
     // Code reads the keys, so a word of an inline script, such as exitCode, must not change one.
     const keyOf = (key: string): string =>
       getOrAdd(keys, key, () =>
         IDENTIFIER.test(key) ? withoutSpans(key, this.#secretSpans(key, true)) : unquoted(key),
       );
-    const copy = (node: unknown, isQuote: boolean): unknown => {
+    const redacted = (node: unknown, isQuote: boolean): unknown => {
       if (typeof node === "string") return isQuote ? this.text(node) : unquoted(node);
       if (typeof node !== "object" || node === null) return node;
-      if (!copies.has(node)) copies.set(node, copyObject(node, isQuote));
-      return copies.get(node);
+      const result = copies.get(node) ?? redactedObject(node, isQuote);
+      if (result !== node) copies.set(node, result);
+      return result;
     };
-    const copyObject = (node: object, isQuote: boolean): unknown => {
-      if (node instanceof Map) return new Map(copy([...node], isQuote) as [unknown, unknown][]);
+    const redactedObject = (node: object, isQuote: boolean): unknown => {
+      if (node instanceof Map) return new Map(redacted([...node], isQuote) as [unknown, unknown][]);
       if (Array.isArray(node))
-        return node.map((item, i) =>
-          copy(typeof item === "string" ? this.#named(item, ...namedWord(node, i)) : item, isQuote),
+        return withItems(node, (item, i) =>
+          redacted(typeof item === "string" ? this.#named(item, ...namedWord(node, i)) : item, isQuote),
         );
       if (![Object.prototype, null].includes(Object.getPrototypeOf(node))) return node;
-      const fields = Object.entries(node).map(([key, field]) => {
-        if (!isQuote && isIdentity(key, field)) return [key, field];
+      return withFields(node, keyOf, (field, key) => {
+        if (!isQuote && isIdentity(key, field)) return field;
         const isScalar = typeof field === "string" || typeof field === "number";
-        const allowed = SUPPLIED_FIELD.test(key) ? this.withheld.shownIn(field) : this.withheld.shownAt(key, field);
+        const allowed = SUPPLIED_FIELDS.has(key) ? this.withheld.shownIn(field) : this.withheld.shownAt(key, field);
         const shown = isScalar && allowed === field ? this.#named(field, key, String(field)) : allowed;
-        return [keyOf(key), copy(shown, isQuote || QUOTING_FIELD.test(key))];
+        return redacted(shown, isQuote || QUOTING_FIELDS.has(key));
       });
-      return Object.fromEntries(fields);
     };
-    return copy(value, false) as Value;
+    return redacted(value, false) as Value;
   }
 
   /** Replaces the `value` at the end of `item`, however short it is, if it is a secret beside its name. */
   #named(item: string | number, name: string, value: string): string | number {
+    if (this.#secrets.size === 0) return item;
     const mayBeSecret = this.#secrets.has(value) || value.includes(":");
     const secret = mayBeSecret ? secretOf(name, value) : null;
     return secret !== null && this.#secrets.has(secret) ? String(item).slice(0, -secret.length) + REDACTED : item;
@@ -114,7 +113,7 @@ export class Redactor {
 }
 
 function isIdentity(key: string, field: unknown): boolean {
-  return typeof field === "string" && IDENTITY_FIELD.test(key) && IDENTITY_VALUE.test(field);
+  return typeof field === "string" && IDENTITY_FIELDS.has(key) && IDENTITY_VALUE.test(field);
 }
 
 /** Whether one of our own identifiers could contain the secret by chance. */

@@ -23,7 +23,8 @@ function confine(folder: string, inner: string): ConfinedPath | null {
   for (const name of inner.split("/")) {
     path = join(path, name);
     const stats = statsOf(path);
-    if (stats !== null && !stats.isFile() && !stats.isDirectory()) return null;
+    if (stats === null) return join(folder, inner) as ConfinedPath;
+    if (!stats.isFile() && !stats.isDirectory()) return null;
   }
   return path as ConfinedPath;
 }

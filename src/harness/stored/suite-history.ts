@@ -1,9 +1,14 @@
 /** Reads and appends to the suite history, from which baselines and the trend dashboard are computed. */
 
-import { appendFileSync, closeSync, fstatSync, openSync, readFileSync, readSync } from "node:fs";
+import { appendFileSync, closeSync, fstatSync, openSync } from "node:fs";
+import { z } from "zod";
 import { makeDirectories } from "../../env/node/directories.ts";
+import { bytesAt, linesFromEnd } from "../../env/node/lines-from-end.ts";
+import { HEAP_BYTES } from "../history/limits.ts";
+import { formatCount } from "../model/format.ts";
 import type { SuiteRun } from "../model/suite-run.ts";
 import { redact } from "../secrets/known.ts";
+import { Abridger, abridgedBytes } from "./abridged-run.ts";
 import { requireConfined } from "./confined-path.ts";
 import { parseAppended } from "./formats/format.ts";
 import { SUITE_RUN } from "./formats/suite-run.ts";
@@ -13,40 +18,156 @@ import { standardSuiteRun } from "./upgrade/spellings.ts";
 /** The suite history: one line per suite run, oldest first, next to the folders of the runs. */
 export const SUITE_HISTORY_FILE = "history.jsonl";
 
+/** The number of the latest suite runs that are kept whole: over two years of nightly runs. Older ones are abridged. */
+export const WHOLE_RUNS_MAX = 800;
+/** Only this much of the end of a history is read, which bounds the time: over 25 years of `suite nightly`. */
+const READ_MAX = { bytes: 512 * 2 ** 20, lines: 1_000_000 } as const;
+/** The reading also ends before it fills a small heap. V8 keeps up to 96 MiB of the heap's limit for new objects. */
+const HEAP_MAX_BYTES = 0.85 * Math.max(HEAP_BYTES - 96 * 2 ** 20, HEAP_BYTES / 3);
+/** The heap that a whole suite run takes, as measured, for each byte of its line. */
+const HEAP_PER_BYTE = 1.4;
+const LINE_MAX_BYTES = 64 << 20;
+const COMPILED_FROM_LINES = 50;
+const LISTED_LINES_MAX = 1000;
+/** A file that still has these last bytes of the previous read has only been appended to. */
+const END_BYTES = 4096;
 const NEWLINE = 0x0a;
 
 interface SuiteHistory {
-  /** Oldest first. */
+  /** Oldest first. Those before the last `WHOLE_RUNS_MAX` may be abridged. */
   readonly suiteRuns: readonly SuiteRun[];
   /** Line numbers of unreadable lines: torn by a crash, damaged, or in a newer format. They stay in the file. */
   readonly unreadableLines: readonly number[];
+  /** The number of the oldest lines that are beyond `READ_MAX` or `HEAP_MAX_BYTES`. Absent if there are none. */
+  readonly ignoredLines?: number;
 }
 
+/** What has been read of a file. */
+interface Reading {
+  readonly history: SuiteHistory;
+  readonly size: number;
+  readonly newlines: number;
+  readonly end: Buffer;
+}
+
+const NOTHING_READ: Reading = {
+  history: { suiteRuns: [], unreadableLines: [] },
+  size: 0,
+  newlines: 0,
+  end: Buffer.alloc(0),
+};
+
 /**
- * Reads all suite runs in `reportsDir`; none if it has no history yet. Throws system errors, and `RunFileError` if the
+ * Reads the suite runs in `reportsDir`; none if it has no history yet. Throws system errors, and `RunFileError` if the
  * history is a link.
  */
 export function readSuiteHistory(reportsDir: string): SuiteHistory {
-  let text: string;
+  return readOn(reportsDir, NOTHING_READ).history;
+}
+
+export type SuiteHistoryReader = typeof readSuiteHistory;
+
+/**
+ * A `readSuiteHistory` for the steps of one command. It reads only what has been appended since its last call for the
+ * same folder, whether by this process or by another suite.
+ */
+export function incrementalReader(): SuiteHistoryReader {
+  const readings = new Map<string, Reading>();
+  return (reportsDir) => {
+    const reading = readOn(reportsDir, readings.get(reportsDir) ?? NOTHING_READ);
+    readings.set(reportsDir, reading);
+    return reading.history;
+  };
+}
+
+function readOn(reportsDir: string, earlier: Reading): Reading {
+  let file: number;
   try {
-    text = readFileSync(requireConfined(reportsDir, SUITE_HISTORY_FILE), "utf8");
+    file = openSync(requireConfined(reportsDir, SUITE_HISTORY_FILE), "r");
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
-    return { suiteRuns: [], unreadableLines: [] };
+    return NOTHING_READ;
   }
-  const suiteRuns: SuiteRun[] = [];
-  const unreadableLines: number[] = [];
-  text.split("\n").forEach((line, i) => {
-    if (line.trim() === "") return;
-    const suiteRun = parseAppended(line, SUITE_RUN);
-    if (suiteRun === null) unreadableLines.push(i + 1);
-    else suiteRuns.push(standardSuiteRun(typedSuiteRun(suiteRun)));
-  });
-  return { suiteRuns, unreadableLines };
+  try {
+    const { size } = fstatSync(file);
+    // Another process may have been in the middle of a line.
+    const hasLineGrown = isWithinLine(earlier.end) && isWithinLine(bytesAt(file, earlier.size, earlier.size + 1));
+    const isValid = !hasLineGrown && endOf(file, earlier.size).equals(earlier.end);
+    return withLinesUpTo(size, file, isValid ? earlier : NOTHING_READ);
+  } finally {
+    closeSync(file);
+  }
+}
+
+/** Reads backwards, because the number of later suite runs decides how much of one is kept. */
+function withLinesUpTo(size: number, file: number, earlier: Reading): Reading {
+  const abridger = new Abridger();
+  const newestFirst: SuiteRun[] = [];
+  const unreadableFromEnd: number[] = [];
+  let [lines, heapBytes, ignoredLines] = [0, 0, earlier.history.ignoredLines ?? 0];
+  for (const { bytes, start } of linesFromEnd(file, earlier.size, size, LINE_MAX_BYTES)) {
+    const fromEnd = lines++;
+    if (size - start > READ_MAX.bytes || lines > READ_MAX.lines || heapBytes > HEAP_MAX_BYTES) {
+      ignoredLines++;
+      continue;
+    }
+    const line = bytes?.toString() ?? "";
+    if (bytes !== null && line.trim() === "") continue;
+    const stored = parseAppended(line, formatAt(lines));
+    if (stored === null) {
+      unreadableFromEnd.push(fromEnd);
+      continue;
+    }
+    const suiteRun = standardSuiteRun(typedSuiteRun(stored));
+    const isWhole = newestFirst.length < WHOLE_RUNS_MAX;
+    newestFirst.push(isWhole ? suiteRun : abridger.abridge(suiteRun));
+    heapBytes += isWhole ? HEAP_PER_BYTE * line.length : abridgedBytes(suiteRun);
+  }
+  const lastLine = earlier.newlines + lines;
+  const { suiteRuns, unreadableLines } = earlier.history;
+  const history = {
+    suiteRuns: suiteRuns.concat(newestFirst.reverse()),
+    unreadableLines: unreadableLines.concat(unreadableFromEnd.reverse().map((fromEnd) => lastLine - fromEnd)),
+    ...(ignoredLines > 0 && { ignoredLines }),
+  };
+  return { history, size, newlines: lastLine - 1, end: endOf(file, size) };
+}
+
+let compiledFormat: z.ZodType<SuiteRun> | undefined;
+
+/** The compiled format is several times faster, but compiling it pays off only for a long history. */
+function formatAt(lines: number): z.ZodType<SuiteRun> {
+  if (lines < COMPILED_FROM_LINES) return SUITE_RUN;
+  compiledFormat ??= z.compile(SUITE_RUN);
+  return compiledFormat;
+}
+
+function endOf(file: number, size: number): Buffer {
+  return bytesAt(file, Math.max(0, size - END_BYTES), size);
+}
+
+function isWithinLine(bytes: Buffer): boolean {
+  return bytes.length > 0 && bytes.at(-1) !== NEWLINE;
+}
+
+/** A sentence for each kind of line that the history lacks. */
+export function omissionTexts({ unreadableLines, ignoredLines }: SuiteHistory): readonly string[] {
+  const limits = `${READ_MAX.bytes / 2 ** 20} MiB and ${formatCount(READ_MAX.lines)} lines`;
+  return [
+    ...(unreadableLines.length === 0 ? [] : [skippedLinesText(unreadableLines)]),
+    ...(ignoredLines === undefined
+      ? []
+      : [
+          `Ignored ${SUITE_HISTORY_FILE} up to line ${ignoredLines}, because at most its last ${limits} are read, and only as much as fits into Node's heap.`,
+        ]),
+  ];
 }
 
 export function skippedLinesText(unreadableLines: readonly number[]): string {
-  return `Skipped lines of ${SUITE_HISTORY_FILE} (corrupt, or written by a newer faultline): ${unreadableLines.join(", ")}.`;
+  const listed = unreadableLines.slice(-LISTED_LINES_MAX);
+  const others = unreadableLines.length - listed.length;
+  const more = others === 0 ? "" : `, and ${formatCount(others)} before them`;
+  return `Skipped lines of ${SUITE_HISTORY_FILE} (corrupt, or written by a newer faultline): ${listed.join(", ")}${more}.`;
 }
 
 /**
@@ -58,8 +179,7 @@ export function appendSuiteRun(reportsDir: string, suiteRun: SuiteRun): void {
   const file = openSync(requireConfined(reportsDir, SUITE_HISTORY_FILE), "a+");
   try {
     const { size } = fstatSync(file);
-    const last = Buffer.alloc(1);
-    const isTorn = size > 0 && readSync(file, last, 0, 1, size - 1) === 1 && last[0] !== NEWLINE;
+    const isTorn = isWithinLine(endOf(file, size));
     appendFileSync(file, `${isTorn ? "\n" : ""}${JSON.stringify(redact(suiteRun))}\n`);
   } finally {
     closeSync(file);

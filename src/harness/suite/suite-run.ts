@@ -76,9 +76,10 @@ export async function concludeSuiteRun(
   evidence: readonly Evidence[],
 ): Promise<DecidedSuiteRun> {
   const { reportsDir, baselineDir = reportsDir, interruption, suite, shard, progress, repositories } = options;
+  const { readHistory = readSuiteHistory } = options;
   const { by } = interruption;
   // A shard is not compared with the history here; `merge` does that for all shards together.
-  const history = by !== null || shard.of > 1 ? null : readSuiteHistory(baselineDir).suiteRuns;
+  const history = by !== null || shard.of > 1 ? null : readHistory(baselineDir).suiteRuns;
   const ofHistory = history === null ? [] : historyEvidence(current, current.gate, history);
   const conceded = (suite.concessions ?? []).map(
     (summary): Evidence => ({ subject: CONCESSION_SUBJECT, kind: "warning", summary }),
@@ -96,9 +97,9 @@ export async function concludeSuiteRun(
     if (by === null) {
       appendSuiteRun(reportsDir, suiteRun);
       pruneSuiteRuns(reportsDir, suite, (text) => progress.log(text));
-      writeDashboard(reportsDir);
+      writeDashboard(reportsDir, readHistory);
     }
-    writeCarryOver(reportsDir);
+    writeCarryOver(reportsDir, readHistory);
     return suiteRun;
   } catch (error) {
     return decideSuiteRun(current, expected, [...all, systemErrorEvidence(error)]);
@@ -170,11 +171,12 @@ export class SuiteRunner {
       followsRenames: true,
       ...(expected.length > 0 && { expected }),
     };
-    this.#history = readSuiteHistory(options.baselineDir ?? options.reportsDir).suiteRuns;
+    const { reportsDir, baselineDir = reportsDir, readHistory = readSuiteHistory } = options;
+    this.#history = readHistory(baselineDir).suiteRuns;
     this.#opened = opened;
     this.#attempts = [...opened.attempts];
     this.#probes = [...opened.probes];
-    this.#folder = join(options.reportsDir, opened.name);
+    this.#folder = join(reportsDir, opened.name);
     const spentMs = this.#attempts.reduce((sum, { tookMs }) => sum + tookMs, 0);
     this.#series = new Series(options, { budgetMs: options.suite.budgetMs, spentMs });
   }
@@ -320,7 +322,7 @@ export class SuiteRunner {
   }
 
   async #add(attempt: Attempt): Promise<void> {
-    const { suite, reportsDir, progress } = this.#options;
+    const { suite, reportsDir, readHistory, progress } = this.#options;
     const passed = attempt.exitCode === EXIT.pass;
     const recorded = keepsFolder(attempt) ? attempt : { ...attempt, folder: null };
     this.#attempts.push(recorded);
@@ -330,7 +332,8 @@ export class SuiteRunner {
     if (!passed) await compressData(requireConfined(this.#folder, recorded.folder));
     const hasDeleted = pruneSuiteRuns(reportsDir, suite, (text) => progress.log(text));
     // The dashboard must not link to what is gone, even if this suite run never ends.
-    if (hasDeleted && existsSync(join(reportsDir, DASHBOARD_FILE))) writeDashboard(reportsDir, this.#opened.name);
+    if (hasDeleted && existsSync(join(reportsDir, DASHBOARD_FILE)))
+      writeDashboard(reportsDir, readHistory, this.#opened.name);
   }
 
   #removeFolder({ folder }: Attempt): void {

@@ -1,11 +1,17 @@
 /** The suite history file: appending, and recovery from torn or unknown lines. */
 import assert from "node:assert/strict";
-import { appendFileSync, mkdtempSync, readFileSync, rmSync, truncateSync } from "node:fs";
+import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
-import { appendSuiteRun, readSuiteHistory, SUITE_HISTORY_FILE } from "../../../src/harness/stored/suite-history.ts";
+import {
+  appendSuiteRun,
+  incrementalReader,
+  omissionTexts,
+  readSuiteHistory,
+  SUITE_HISTORY_FILE,
+} from "../../../src/harness/stored/suite-history.ts";
 
 function suiteRunOf(id: string): SuiteRun {
   return {
@@ -65,4 +71,59 @@ test("a line in a newer format is skipped and preserved", (t) => {
   appendFileSync(join(reports, SUITE_HISTORY_FILE), `${JSON.stringify({ format: 2, runs: [] })}\n`);
   appendSuiteRun(reports, suiteRunOf("two"));
   assert.deepEqual(readSuiteHistory(reports), { suiteRuns: ["one", "two"].map(suiteRunOf), unreadableLines: [2] });
+});
+
+function reportsWith(t: TestContext, content: string): readonly [reports: string, file: string] {
+  const reports = makeReports(t);
+  mkdirSync(reports);
+  writeFileSync(join(reports, SUITE_HISTORY_FILE), content);
+  return [reports, join(reports, SUITE_HISTORY_FILE)];
+}
+
+const lineOf = (id: string): string => JSON.stringify(suiteRunOf(id));
+
+test("lines are numbered from the start, whatever their length and their ending", (t) => {
+  const long = { ...suiteRunOf("long"), headline: "µ".repeat(1_500_000) };
+  const lines = [
+    `\ufeff${lineOf("marked")}`,
+    `${lineOf("one")}\r`,
+    " \r",
+    JSON.stringify(long),
+    "{",
+    "",
+    lineOf("two"),
+  ];
+  const [reports] = reportsWith(t, lines.join("\n"));
+  const suiteRuns = [suiteRunOf("one"), long, suiteRunOf("two")];
+  assert.deepEqual(readSuiteHistory(reports), { suiteRuns, unreadableLines: [1, 5] });
+});
+
+test("an incremental reader agrees with a new one after every change, and parses no appended file twice", (t) => {
+  const [reports, file] = reportsWith(t, `${lineOf("one")}\n`);
+  const read = incrementalReader();
+  const [first] = read(reports).suiteRuns;
+  const two = lineOf("two");
+  for (const appended of ["", `${two}\n`, "{\n\n", two, "", "\n", "{", `\n${two}\n`]) {
+    appendFileSync(file, appended);
+    assert.deepEqual(read(reports), readSuiteHistory(reports));
+    assert.equal(read(reports).suiteRuns[0], first);
+  }
+  const changes = [
+    () => appendFileSync(file, two.slice(0, 50)),
+    () => appendFileSync(file, `${two.slice(50)}\n`),
+    () => writeFileSync(file, `${lineOf("new")}\n`.repeat(9)),
+    () => truncateSync(file, two.length + 1),
+    () => rmSync(file),
+  ];
+  for (const change of changes) {
+    change();
+    assert.deepEqual(read(reports), readSuiteHistory(reports));
+  }
+});
+
+test("the lines before the last million are ignored, and a warning says so", (t) => {
+  const [reports] = reportsWith(t, `${lineOf("old")}\n{\n${"\n".repeat(999_997)}{\n${lineOf("new")}\n`);
+  const history = readSuiteHistory(reports);
+  assert.deepEqual(history, { suiteRuns: [suiteRunOf("new")], unreadableLines: [1_000_000], ignoredLines: 2 });
+  assert.match(omissionTexts(history).join("\n"), /: 1000000\.\nIgnored history.jsonl up to line 2, because /);
 });

@@ -298,10 +298,12 @@ export class BaselineTracker {
       const first = this.#latest[start] as Point;
       const level = this.#levelBefore(first.index);
       if (level === null) continue;
+      const distance = Math.min(lowest, first.cost) - level.median;
       const { length } = level.costs;
-      const sizeMin = stepSizeMin(length);
       // This spares most series the test, which sorts their values.
-      if (Math.min(lowest, first.cost) - level.median < sizeMin / 2) continue;
+      if (distance < SIZE_MIN / 2) continue;
+      const sizeMin = stepSizeMin(length);
+      if (distance < sizeMin / 2) continue;
       const points = this.#latest.slice(start);
       if (median(costsOf(points)) - level.median <= sizeMin) continue;
       const score = stepScore(this.#first.slice(0, length), points);
@@ -345,10 +347,15 @@ export class BaselineTracker {
   }
 
   #levelBefore(index: number): Level | null {
-    const length = this.#first.findLastIndex((point) => point.index < index) + 1;
+    const first = this.#first;
+    let { length } = first;
+    // This runs about a hundred times for each value. Without a gap in the baseline, the first guess is right.
+    if (length > 0) length = Math.min(length, index - (first[0] as Point).index);
+    while (length > 0 && (first[length - 1] as Point).index >= index) length--;
     if (length < BASELINE_MIN) return null;
-    this.#levels[length] ??= levelOf(costsOf(this.#first.slice(0, length)));
-    return this.#levels[length];
+    const level = this.#levels[length] ?? levelOf(costsOf(first.slice(0, length)));
+    this.#levels[length] = level;
+    return level;
   }
 
   #open(shift: Shift, driftRuns: number | null): void {

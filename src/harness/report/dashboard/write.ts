@@ -9,30 +9,37 @@ import { findConfined } from "../../stored/confined-path.ts";
 import { addSecretsOfRun } from "../../stored/quoted-secrets.ts";
 import { DASHBOARD_FILE } from "../../stored/reports-folder.ts";
 import { RunFileError } from "../../stored/run-file-error.ts";
-import { readSuiteHistory, SUITE_HISTORY_FILE, skippedLinesText } from "../../stored/suite-history.ts";
+import {
+  omissionTexts,
+  readSuiteHistory,
+  SUITE_HISTORY_FILE,
+  type SuiteHistoryReader,
+  WHOLE_RUNS_MAX,
+} from "../../stored/suite-history.ts";
 import { linkPages } from "./back-links.ts";
 import { findOtherRuns, otherRunsList } from "./other-runs.ts";
 import { dashboardPage } from "./page.ts";
-
-/** Maximum number of suite runs on the dashboard: over two years of nightly runs. Older ones stay in the history. */
-const SUITE_RUNS_MAX = 800;
 
 /**
  * Writes index.html from the suite history and the runs in `reportsDir`, and links the suite runs' pages to it. Returns
  * its path. `running` is the folder of a suite run that is not in the history yet. Throws system errors.
  */
-export function writeDashboard(reportsDir: string, running?: string): string {
-  const stored = readSuiteHistory(reportsDir);
-  for (const suiteRun of stored.suiteRuns.slice(-SUITE_RUNS_MAX)) addSecretsOfFailures(reportsDir, suiteRun);
+export function writeDashboard(
+  reportsDir: string,
+  readHistory: SuiteHistoryReader = readSuiteHistory,
+  running?: string,
+): string {
+  const stored = readHistory(reportsDir);
+  for (const suiteRun of stored.suiteRuns.slice(-WHOLE_RUNS_MAX)) addSecretsOfFailures(reportsDir, suiteRun);
   const history = redact(stored);
-  const suiteRuns = history.suiteRuns.slice(-SUITE_RUNS_MAX);
+  const suiteRuns = history.suiteRuns.slice(-WHOLE_RUNS_MAX);
   const attempts = suiteRuns.flatMap(({ runs }) =>
     runs.flatMap((run) => [run, ...(run.superseded ?? []), ...(run.previous?.runs ?? [])]),
   );
   const reports = attempts.flatMap(({ report }) => report ?? []);
   const links = new Set(reports.filter((report) => findConfined(reportsDir, report, "file") !== null));
   const missing = [
-    ...(history.unreadableLines.length === 0 ? [] : [skippedLinesText(history.unreadableLines)]),
+    ...omissionTexts(history),
     ...(history.suiteRuns.length === suiteRuns.length
       ? []
       : [

@@ -2,7 +2,9 @@
  * Short names for targets that are written with a path, such as "ts=…/rc1" for "ts=/home/ci/builds/rc1". They are put
  * in when a result is shown, because JSON, histories and the results of child processes identify a target by its text.
  */
+
 import { shellWords } from "../../../base/shell-word.ts";
+import { withFields, withItems } from "../../model/copy-on-write.ts";
 import type { SuiteRun } from "../../model/suite-run.ts";
 import { redact } from "../../secrets/known.ts";
 
@@ -41,18 +43,17 @@ export class TargetNames {
     return [...this.#names].map(([target, name]) => [name, target]);
   }
 
-  /** A copy of a text or of plain data with the short names. Commands keep whole targets, so that they still run. */
+  /** A text or plain data with the short names. Commands keep whole targets, so that they still run. */
   shorten<Value>(value: Value): Value {
     return this.#names.size === 0 ? value : (this.#copy(value) as Value);
   }
 
   #copy(value: unknown): unknown {
-    if (typeof value === "string") return value.replaceAll(/.+/g, (line) => this.#shortenLine(line));
-    if (Array.isArray(value)) return value.map((item) => this.#copy(item));
+    if (typeof value === "string")
+      return value.search(this.#pattern) < 0 ? value : value.replaceAll(/.+/g, (line) => this.#shortenLine(line));
+    if (Array.isArray(value)) return withItems(value, (item) => this.#copy(item));
     if (typeof value !== "object" || value === null || Object.getPrototypeOf(value) !== Object.prototype) return value;
-    return Object.fromEntries(
-      Object.entries(value).map(([key, field]) => [key, VERBATIM_FIELDS.includes(key) ? field : this.#copy(field)]),
-    );
+    return withFields(value, String, (field, key) => (VERBATIM_FIELDS.includes(key) ? field : this.#copy(field)));
   }
 
   #shortenLine(line: string): string {

@@ -19,6 +19,8 @@ import type { Verdict } from "../../model/verdict.ts";
 const withMetricsIn = (...keys: readonly string[]): Readonly<Record<string, Position>> =>
   Object.fromEntries(keys.map((key) => [key, METRIC_TEXT]));
 
+const OLD_PLAN_ARGUMENT = new RegExp(`(?<= (?:run|--plan|bisect) )${OLD_PLAN.name}(?= |$)`);
+
 const QUOTING_KINDS: readonly EvidenceKind[] = ["violation", "crash", "liveness", "bug", "environment"];
 
 /** Whether the evidence names no metric, and may quote a log, an error or the user's keys. */
@@ -92,7 +94,7 @@ function isOldSelfCheck({ part, plan }: Pick<SuiteEntry, "plan" | "part">): bool
 /** Rewrites a stored command line, which reports show, so that it still runs. */
 export function standardCommand(command: string): string {
   return withStandardMeasures(command)
-    .replace(new RegExp(`(?<= (?:run|--plan|bisect) )${OLD_PLAN.name}(?= |$)`), OLD_PLAN.standard)
+    .replace(OLD_PLAN_ARGUMENT, OLD_PLAN.standard)
     .replaceAll(/(?<= --set )(?:'[^']*'|\\'|[^ '\\])+/g, standardSettingWord);
 }
 

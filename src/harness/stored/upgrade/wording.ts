@@ -36,6 +36,8 @@ const FORMER_FIELDS = z.object({
   warnings: texts.optional().catch(undefined),
 });
 
+const FORMER_KEYS = Object.keys(FORMER_FIELDS.shape);
+
 const TERMS: readonly Rewording[] = [
   { stored: "The host starved the run", shown: "The host stalled" },
   { stored: "while the host was starved", shown: "while the host stalled" },
@@ -52,7 +54,7 @@ const OWN_STATUS = /(?<=^|: )Inconclusive(?: \(([^)]+)\))?: /g;
 const STALL_FIRST = /(The host starved the run .*?, so liveness is inconclusive): (.*)$/;
 
 export function formerFieldsOf(stored: object): FormerFields {
-  return FORMER_FIELDS.parse(stored);
+  return FORMER_KEYS.some((key) => key in stored) ? FORMER_FIELDS.parse(stored) : {};
 }
 
 export function rewordedEnvironment(environment: Environment): Environment {
@@ -98,7 +100,9 @@ export function rewordedReason<Run extends { readonly reason: string }>(run: Run
 
 /** The value with the texts of its `shown`, or else with those `replaced`, and without the `obsolete` fields. */
 function reworded<Value extends object>(stored: Value, replaced: object, obsolete: readonly string[] = []): Value {
-  const kept = Object.entries(stored).filter(([key]) => key !== "shown" && !obsolete.includes(key));
+  const removed = ["shown", ...obsolete].filter((key) => key in stored);
+  if (removed.length === 0) return { ...stored, ...replaced };
+  const kept = Object.entries(stored).filter(([key]) => !removed.includes(key));
   return { ...Object.fromEntries(kept), ...(formerFieldsOf(stored).shown ?? replaced) } as Value;
 }
 

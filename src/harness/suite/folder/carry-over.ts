@@ -13,21 +13,22 @@ import { findConfined } from "../../stored/confined-path.ts";
 import { HUNT_FILES } from "../../stored/hunt-files.ts";
 import { CARRY_OVER_FILE, DASHBOARD_FILE } from "../../stored/reports-folder.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
-import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../stored/suite-history.ts";
+import { SUITE_HISTORY_FILE, type SuiteHistoryReader } from "../../stored/suite-history.ts";
 import { JOURNAL_FILE } from "./journal.ts";
 
 /**
  * Writes the list, with one path per line. It names itself, so that a job whose suite does not start still saves what
  * it restored. Throws system errors.
  */
-export function writeCarryOver(reportsDir: string): void {
+export function writeCarryOver(reportsDir: string, readHistory: SuiteHistoryReader): void {
   const isFile = (path: string): boolean => findConfined(reportsDir, path, "file") !== null;
   const names = readdirSync(reportsDir);
   const journals = names.map((name) => join(name, JOURNAL_FILE));
   const findings = names.filter(
     (name) => name.endsWith(".json") && isFile(name) && holdsFindings(join(reportsDir, name)),
   );
-  const paths = [SUITE_HISTORY_FILE, ...journals, ...findings, ...pagesIn(reportsDir)].filter(isFile);
+  const pages = pagesIn(reportsDir, new Set(readHistory(reportsDir).suiteRuns.map(({ night }) => night)));
+  const paths = [SUITE_HISTORY_FILE, ...journals, ...findings, ...pages].filter(isFile);
   // The names may come from a restored folder. None may become two lines, or start like an option of tar.
   const lines = [CARRY_OVER_FILE, ...paths.sort()]
     .filter((path) => !/[\p{Cc}\\]/u.test(path))
@@ -35,8 +36,7 @@ export function writeCarryOver(reportsDir: string): void {
   replaceFile(join(reportsDir, CARRY_OVER_FILE), lines.join(""));
 }
 
-function pagesIn(reportsDir: string): readonly string[] {
-  const suiteRuns = new Set(readSuiteHistory(reportsDir).suiteRuns.map(({ night }) => night));
+function pagesIn(reportsDir: string, suiteRuns: ReadonlySet<string>): readonly string[] {
   const ofSuites = [...suiteRuns]
     .flatMap((night) => pagesOf(reportsDir, { night }))
     .map((file) => relative(reportsDir, file));

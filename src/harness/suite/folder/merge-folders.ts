@@ -10,7 +10,13 @@ import { exitCodeOfError, RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { filesIn, findConfined, requireConfined } from "../../stored/confined-path.ts";
 import { refuseForeignFiles } from "../../stored/reports-folder.ts";
-import { appendSuiteRun, readSuiteHistory, skippedLinesText } from "../../stored/suite-history.ts";
+import {
+  appendSuiteRun,
+  incrementalReader,
+  readSuiteHistory,
+  type SuiteHistoryReader,
+  skippedLinesText,
+} from "../../stored/suite-history.ts";
 import { mergeShards } from "../result/merge.ts";
 import { type DecidedSuiteRun, storageEvidence } from "../result/outcome.ts";
 import { writeCarryOver } from "./carry-over.ts";
@@ -21,7 +27,12 @@ import { readJournals } from "./journal.ts";
  * Throws `RunError`, before anything is written, if the folders are not distinct runs of the same suite. A result
  * that cannot be stored does not pass, and keeps the shards' failures.
  */
-export function mergeFolders(folders: readonly string[], out: string, maxAgeMs: number): DecidedSuiteRun {
+export function mergeFolders(
+  folders: readonly string[],
+  out: string,
+  maxAgeMs: number,
+  readHistory: SuiteHistoryReader = incrementalReader(),
+): DecidedSuiteRun {
   const found = folders.map((folder) => ({ folder, last: lastSuiteRun(folder) }));
   const [first] = found as [(typeof found)[number]];
   const realPaths = found.map(({ folder }) => realpathSync(folder));
@@ -32,7 +43,7 @@ export function mergeFolders(folders: readonly string[], out: string, maxAgeMs: 
   }
   checkReportsDir(out);
   refuseForeignFiles(out);
-  const context = { now: new Date(), maxAgeMs, history: readSuiteHistory(out).suiteRuns };
+  const context = { now: new Date(), maxAgeMs, history: readHistory(out).suiteRuns };
   const shards = found.map(({ folder, last }) => ({
     folder,
     suiteRun: last,
@@ -56,8 +67,8 @@ export function mergeFolders(folders: readonly string[], out: string, maxAgeMs: 
     });
     const merged = mergeShards(copied, { ...context, name });
     appendSuiteRun(out, merged);
-    writeDashboard(out);
-    writeCarryOver(out);
+    writeDashboard(out, readHistory);
+    writeCarryOver(out, readHistory);
     return merged;
   } catch (error) {
     if (exitCodeOfError(error) !== EXIT.environment) throw error;
@@ -75,9 +86,9 @@ function unfinishedAfter({ suite, startedAt }: SuiteRun, folder: string): string
 }
 
 function lastSuiteRun(folder: string): SuiteRun {
-  const { suiteRuns, unreadableLines } = readSuiteHistory(folder);
+  const { suiteRuns, unreadableLines, ignoredLines = 0 } = readSuiteHistory(folder);
   // An earlier result must not stand in for a last line that is damaged.
-  if ((unreadableLines.at(-1) ?? -1) >= suiteRuns.length + unreadableLines.length)
+  if ((unreadableLines.at(-1) ?? -1) >= ignoredLines + suiteRuns.length + unreadableLines.length)
     throw new RunError(`${folder}: its last suite run cannot be read. ${skippedLinesText(unreadableLines)}`, "usage");
   const last = suiteRuns.at(-1);
   if (last === undefined)

@@ -40,7 +40,7 @@ import { targetsOfSuiteRun } from "../../report/text/target-names.ts";
 import { uploadedPack, uploadedPacksIn } from "../../run/pack/file.ts";
 import { DASHBOARD_FILE } from "../../stored/reports-folder.ts";
 import { RunFileError } from "../../stored/run-file-error.ts";
-import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../stored/suite-history.ts";
+import { readSuiteHistory, SUITE_HISTORY_FILE, type SuiteHistoryReader } from "../../stored/suite-history.ts";
 import { deviationSteps } from "./accepting.ts";
 import { continuationsIn, replacedTargetsIn } from "./against-history.ts";
 import { countsText, type DecidedSuiteRun, outcomeOfEntry } from "./outcome.ts";
@@ -53,10 +53,11 @@ export function suiteRunResult(
   suiteRun: DecidedSuiteRun,
   reportsDir: string,
   baselineDir: string = reportsDir,
+  readHistory: SuiteHistoryReader = readSuiteHistory,
 ): ResultDocument {
   const { suite, outcome, runs, tookMs, night } = suiteRun;
   const builds = buildsText(suiteRun);
-  const history = historyIn(baselineDir);
+  const history = historyIn(baselineDir, readHistory);
   const standings = shownStandings(suiteRun, history);
   // A shard lacks the history that tells when a regression began.
   const openLimits = (suiteRun.shard?.of ?? 1) > 1 ? [] : openLimitsOf(suiteRun, history);
@@ -230,9 +231,9 @@ function metricSections(rows: readonly BaselineRow[], suiteRun: SuiteRun): reado
 /**
  * Empty if the history is unreadable. A shard or an interrupted suite run first reads it here, and must still publish.
  */
-function historyIn(folder: string): readonly SuiteRun[] {
+function historyIn(folder: string, readHistory: SuiteHistoryReader): readonly SuiteRun[] {
   try {
-    return readSuiteHistory(folder).suiteRuns;
+    return readHistory(folder).suiteRuns;
   } catch (error) {
     if (isSystemError(error) || error instanceof RunFileError) return [];
     throw error;
