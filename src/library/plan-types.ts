@@ -30,15 +30,23 @@ export type CheckedTopology<Topology> = Checked<
 /** A plan's name or path, a parsed plan and `Other` pass as they are. */
 export type CheckedPlan<Source, WithPlugins, Other = never> = Inferring<
   Source,
-  unknown extends Source
+  IsUninferred<Source> extends true
     ? string | PlanInput
     :
         | Matching<Source, string | Plan | Other>
         | Expected<Exclude<Source, string | Plan | Other>, PlanFor<Source, WithPlugins | NamesPlugins<Source>>>
 >;
 
-/** Nothing is inferred for an argument that is absent, or that an editor is completing. */
-type Checked<Value, Declared> = Inferring<Value, unknown extends Value ? Declared : Expected<Value, Declared>>;
+type Checked<Value, Declared> = Inferring<
+  Value,
+  IsUninferred<Value> extends true ? Declared : Expected<Value, Declared>
+>;
+
+/**
+ * Whether `Value` is `any` or `unknown`, as an argument is that is absent or that an editor is completing. Without
+ * `strictNullChecks`, a type whose keys are all optional also accepts `unknown`, but it does not accept a symbol.
+ */
+type IsUninferred<Value> = [unknown, symbol] extends [Value, Value] ? true : false;
 
 /** The members of `Types` that `Source` may be. */
 type Matching<Source, Types> = Types extends unknown

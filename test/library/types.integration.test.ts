@@ -1,4 +1,4 @@
-/** Compiles a strict project against the built declarations, once, and tests the messages about each file. */
+/** Compiles one project with every case against the built declarations, and tests the messages about each file. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -53,17 +53,19 @@ writeFileSync(
   'declare const plugin: import("faultline").Plugin; export default plugin;',
 );
 
-const FLAGS =
-  `--noEmit --declaration --strict --exactOptionalPropertyTypes --module nodenext --target es2025 --pretty false
-  --typeRoots ${resolve("node_modules/@types")} --types node`.split(/\s+/);
-const { stdout, error } = spawnSync(resolve("node_modules/.bin/tsc"), [...FLAGS, ...files], {
-  cwd: project,
-  encoding: "utf8",
-  maxBuffer: 1 << 26,
-});
-assert.ifError(error);
-/** A message continues on indented lines. */
-const messages = stdout.split(/\n(?! )/).filter((message) => message !== "");
+/** Returns the compiler's messages, each with its indented lines. */
+function compile(flags: string, sources: readonly string[]): string[] {
+  const args = `${flags} --noEmit --module nodenext --target es2025 --pretty false --types node`.split(" ");
+  const { stdout, error } = spawnSync(
+    resolve("node_modules/.bin/tsc"),
+    [...args, "--typeRoots", resolve("node_modules/@types"), ...sources],
+    { cwd: project, encoding: "utf8", maxBuffer: 1 << 26 },
+  );
+  assert.ifError(error);
+  return stdout.split(/\n(?! )/).filter((message) => message !== "");
+}
+
+const messages = compile("--strict --exactOptionalPropertyTypes --declaration", files);
 const messagesOf = (file: string): string[] => messages.filter((message) => message.startsWith(`${file}(`));
 
 test("the declarations themselves have no errors", () => {
@@ -74,6 +76,16 @@ test("the declarations themselves have no errors", () => {
 });
 
 for (const { name, file } of valid) test(`the types accept ${name}`, () => assert.deepEqual(messagesOf(file), []));
+
+test("a project that is not strict accepts the same code", () => {
+  assert.deepEqual(
+    compile(
+      "--strict false --skipLibCheck",
+      valid.map(({ file }) => file),
+    ),
+    [],
+  );
+});
 
 for (const { name, cases } of mistakes)
   test(`the types reject ${name}, with one message at its place`, () => {
