@@ -1,7 +1,7 @@
 /** Compiles one project with every case against the built declarations, and tests the messages about each file. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { after, test } from "node:test";
@@ -13,8 +13,10 @@ import { MISTAKES, PRELUDE, VALID } from "./type-cases.ts";
 
 const project = mkdtempSync(join(tmpdir(), "faultline-types-"));
 after(() => rmSync(project, { recursive: true, force: true }));
-mkdirSync(join(project, "node_modules"));
-symlinkSync(resolve("."), join(project, "node_modules/faultline"));
+// Through a link to the package, the compiler could name a type that the package does not export.
+for (const file of ["package.json", ...filesUnder(".", "dist/src").filter((path) => path.endsWith(".d.ts"))])
+  cpSync(file, join(project, "node_modules/faultline", file));
+symlinkSync(resolve("node_modules/zod"), join(project, "node_modules/zod"));
 
 writeFileSync(join(project, "package.json"), '{ "type": "module" }');
 
@@ -65,7 +67,7 @@ function compile(flags: string, sources: readonly string[]): string[] {
   return stdout.split(/\n(?! )/).filter((message) => message !== "");
 }
 
-const messages = compile("--strict --exactOptionalPropertyTypes --declaration", files);
+const messages = compile("--strict --exactOptionalPropertyTypes", files);
 const messagesOf = (file: string): string[] => messages.filter((message) => message.startsWith(`${file}(`));
 
 test("the declarations themselves have no errors", () => {
@@ -77,10 +79,11 @@ test("the declarations themselves have no errors", () => {
 
 for (const { name, file } of valid) test(`the types accept ${name}`, () => assert.deepEqual(messagesOf(file), []));
 
-test("a project that is not strict accepts the same code", () => {
+// The compiler looks at the declarations that it would emit only in a project without other errors.
+test("the same code compiles in a project that is not strict, and that emits declarations", () => {
   assert.deepEqual(
     compile(
-      "--strict false --skipLibCheck",
+      "--strict false --skipLibCheck --declaration",
       valid.map(({ file }) => file),
     ),
     [],
