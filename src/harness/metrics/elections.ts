@@ -1,4 +1,5 @@
 /** Counts a run's elections from its `election` and `leader` events. */
+import { partitionPoint } from "../../base/partition-point.ts";
 import { clusterLostNs, type RunEvent } from "../model/events.ts";
 import type { TimedPhase } from "./intervals.ts";
 import type { SpanSet } from "./span-set.ts";
@@ -27,7 +28,7 @@ export function electionsOf(events: readonly RunEvent[], phases: readonly TimedP
     if (sighting === firstRestored) highestTerm = term - 1;
     if (term <= highestTerm) continue;
     // A term is seen only after it began, which may have been at the end of the last phase.
-    const isMeasured = phases.findLast(({ startNs }) => startNs <= atNs)?.phase.measured === true;
+    const isMeasured = phases[partitionPoint(phases, ({ startNs }) => startNs <= atNs) - 1]?.phase.measured === true;
     if (isMeasured) elections.push({ atNs, count: term - highestTerm });
     highestTerm = term;
   }

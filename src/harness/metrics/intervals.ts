@@ -1,5 +1,6 @@
 /** Splits a run's phases into named intervals at every fault injection and heal, and around every relist. */
 
+import { partitionPoint } from "../../base/partition-point.ts";
 import { phaseGroups } from "../model/alternation.ts";
 import { isSliceEvent, type RunEvent } from "../model/events.ts";
 import { RELIST } from "../model/metric.ts";
@@ -244,9 +245,17 @@ export function overlapNs(a: Span, b: Span): number {
   return Math.max(0, Math.min(a.endNs, b.endNs) - Math.max(a.startNs, b.startNs));
 }
 
-/** Names the interval that has most of the span. One with faults takes precedence, since it may have the cause. */
+/**
+ * Names the one of the sorted intervals that has most of the span. One with faults takes precedence, since it may have
+ * the cause.
+ */
 export function mainInterval(span: Span, intervals: readonly Interval[]): { readonly interval?: string } {
-  const touched = intervals.filter((interval) => overlapNs(interval, span) > 0);
+  const touched = intervals
+    .slice(
+      partitionPoint(intervals, ({ endNs }) => endNs <= span.startNs),
+      partitionPoint(intervals, ({ startNs }) => startNs < span.endNs),
+    )
+    .filter((interval) => overlapNs(interval, span) > 0);
   const faulted = touched.filter(({ faults }) => faults.length > 0);
   const sharedNs = new Map<string, number>();
   for (const one of faulted.length > 0 ? faulted : touched)

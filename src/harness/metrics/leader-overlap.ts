@@ -49,7 +49,8 @@ export function leaderOverlapOf(
   const claims = members.flatMap((samples) => claimsOf(samples, events)).sort((a, b) => a.startNs - b.startNs);
   let longest: LeaderOverlap = { durationNs: 0, members: [] };
   for (const [i, first] of claims.entries())
-    for (const second of claims.slice(i + 1)) {
+    for (let next = i + 1; next < claims.length; next++) {
+      const second = claims[next] as Claim;
       if (second.startNs >= first.endNs) break;
       const span = { startNs: second.startNs, endNs: Math.min(first.endNs, second.endNs) };
       const durationNs = lengthOf([span]);
@@ -70,9 +71,11 @@ function leadershipsOf({ leaderships, metrics }: MemberSamples): readonly Leader
 /** A leader that hangs may not serve its /metrics. */
 function mayHideClaim(samples: MemberSamples, events: readonly RunEvent[], runEndNs: number): boolean {
   const { member } = samples;
-  const pausing = events.flatMap((event) => (event.kind === "fault-injected" && event.pauses ? event.fault : []));
+  const pausing = new Set(
+    events.flatMap((event) => (event.kind === "fault-injected" && event.pauses ? event.fault : [])),
+  );
   const pauses = faultSpans(events)
-    .filter(({ name, members }) => pausing.includes(name) && members.includes(member))
+    .filter(({ name, members }) => pausing.has(name) && members.includes(member))
     .map(({ fromNs, toNs }) => ({ startNs: fromNs, endNs: toNs ?? Infinity }));
   const stopped = new SpanSet([...pauses, ...absencesOf(member, events)]);
   return leadershipsOf(samples).some(

@@ -11,6 +11,7 @@ import type { Outage, OutageSubject, RequestOutages } from "../model/samples.ts"
 import { HEALING_NS } from "../model/sides.ts";
 import { isWithin, lengthOf, type Span } from "./intervals.ts";
 import type { Division, LoadedTime } from "./periods.ts";
+import { SpanIndex } from "./span-index.ts";
 import { SpanSet } from "./span-set.ts";
 
 const LONG_GAPS_MAX = 1000;
@@ -87,14 +88,27 @@ interface Failure {
   readonly startNs: number;
 }
 
+/** One subject's gaps in the time in which it was sent. */
+interface LoadedGaps {
+  readonly sending: SpanSet;
+  /** The sending time, and all time after it: a request that outlasts the load shows an outage until it succeeds. */
+  readonly counted: SpanSet;
+  /** The time from the loss of the cluster to its restore. */
+  readonly lost: SpanSet;
+  readonly gaps: SpanIndex<Gap>;
+}
+
 /** Takes the completion times of successful open-loop operations, and keeps the gaps that may be an outage. */
 export class Acknowledgements {
   readonly #byClass = new Map<OperationClass, ClassAcknowledgements>();
   readonly #gaps = new Map<Subject, Gaps>();
   /** The members to which requests went. */
   readonly #members = new Set<string>();
+  /** By the loaded time, until the next change. A summary asks about the same time for each fault and each stall. */
+  #loadedGaps: WeakMap<readonly LoadedTime[], Map<Subject, LoadedGaps>> | null = null;
 
   add(name: OperationClass, phase: Phase, isOk: boolean, endNs: number): void {
+    this.#loadedGaps = null;
     const own = this.#of(name);
     own.sentIn.set(phase, Math.max(own.sentIn.get(phase) ?? -Infinity, isOk ? endNs : -Infinity));
     if (isOk) own.instants.set(own.count++, endNs);
@@ -118,6 +132,7 @@ export class Acknowledgements {
 
   /** Reduces the time up to `untilNs` to its longest gaps. Every request that began by then must have been added. */
   settle(untilNs: number, division: Division): void {
+    this.#loadedGaps = null;
     for (const subject of [...this.#byClass.keys(), "writes", "requests"] as const) {
       const classes = this.#classesOf(subject);
       const flights = {
@@ -165,18 +180,14 @@ export class Acknowledgements {
     spans: readonly Span[],
     phases: readonly LoadedTime[],
   ): (Pick<LongestGaps, "idleNs" | "isUnended"> & { readonly outage: Outage | null }) | null {
-    const sending = this.#sendingTime(subject, phases);
-    const first = sending.spans[0];
+    const { sending, counted, lost, gaps: settled } = this.#loadedGapsOf(subject, phases);
     const last = sending.spans.at(-1);
     const gaps = this.#gaps.get(subject);
     const wanted = new SpanSet(spans.filter((span) => sending.overlaps(span)));
-    if (first === undefined || last === undefined || gaps === undefined || wanted.spans.length === 0) return null;
-    // A request that outlasts the load still shows an outage until it succeeds.
-    const counted = new SpanSet([...sending.spans, { startNs: last.endNs, endNs: Infinity }]);
-    const lost = new SpanSet(phases.filter(({ isClusterLost }) => isClusterLost));
+    if (last === undefined || gaps === undefined || wanted.spans.length === 0) return null;
     let longest: Outage = { startNs: 0, endNs: 0 };
     let idleNs = 0;
-    for (const gap of gaps.between(first.startNs, last.endNs)) {
+    for (const gap of settled.near(wanted.spans)) {
       // No request is sent while the next phase waits for a restore, but none could have succeeded.
       const isIdle = gap.isIdle && !lost.overlaps(gap);
       const longestNs = isIdle ? idleNs : longest.endNs - longest.startNs;
@@ -210,9 +221,8 @@ export class Acknowledgements {
   gapsWithin(spans: readonly Span[], times: readonly LoadedTime[]): readonly LongestGaps[] {
     const wanted = new SpanSet(spans);
     return [...this.#byClass.keys(), "requests" as const].flatMap((subject) => {
-      const sending = this.#sendingTime(subject, times);
-      const gaps = this.#gaps.get(subject)?.between(-Infinity, Infinity) ?? [];
-      const parts = gaps
+      const { sending, gaps } = this.#loadedGapsOf(subject, times);
+      const parts = [...gaps.near(wanted.spans)]
         .flatMap((gap) => sending.partsIn(gap).map((part) => ({ ...part, isIdle: gap.isIdle })))
         .filter((part) => wanted.overlaps(part) && part.endNs > part.startNs)
         .sort((a, b) => lengthOf([b]) - lengthOf([a]));
@@ -224,6 +234,22 @@ export class Acknowledgements {
         idleNs: lengthOf(parts.filter(({ isIdle }) => isIdle).slice(0, 1)),
         isUntilHeal: outage !== undefined && lastsUntilHeal(outage, sending),
         isUnended: false,
+      };
+    });
+  }
+
+  #loadedGapsOf(subject: Subject, times: readonly LoadedTime[]): LoadedGaps {
+    this.#loadedGaps ??= new WeakMap();
+    const bySubject = getOrAdd(this.#loadedGaps, times, () => new Map<Subject, LoadedGaps>());
+    return getOrAdd(bySubject, subject, () => {
+      const sending = this.#sendingTime(subject, times);
+      const [first, last] = [sending.spans[0], sending.spans.at(-1)];
+      const gaps = first && last && this.#gaps.get(subject)?.between(first.startNs, last.endNs);
+      return {
+        sending,
+        counted: new SpanSet([...sending.spans, ...(last ? [{ startNs: last.endNs, endNs: Infinity }] : [])]),
+        lost: new SpanSet(times.filter(({ isClusterLost }) => isClusterLost)),
+        gaps: new SpanIndex(gaps ?? []),
       };
     });
   }

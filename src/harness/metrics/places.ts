@@ -1,5 +1,6 @@
 /** Measures the requests to each member, site and side of a fault, because pooled metrics hide one that is cut off. */
 
+import { getOrAdd } from "../../base/get-or-add.ts";
 import { sum } from "../../base/sum.ts";
 import type { OperationClass } from "../model/operations.ts";
 import { memberCount, memberNames, type Plan } from "../model/plan.ts";
@@ -38,6 +39,8 @@ export function thresholdName(place: string, places: readonly string[]): string 
 export class Place extends IntervalTallies {
   readonly name: string;
   readonly members: string[] = [];
+  /** Only summaries fill it, and each of them divides the run anew. */
+  readonly #loadedTimes = new WeakMap<Division, readonly LoadedTime[]>();
 
   constructor(name: string) {
     super();
@@ -75,11 +78,13 @@ export class Place extends IntervalTallies {
   }
 
   #loadedTime(division: Division): readonly LoadedTime[] {
-    const own = division.intervals.filter((interval) => this.#isLoaded(interval));
-    const lost = division.loaded.filter(
-      ({ isClusterLost, phase }) => isClusterLost && own.some((one) => one.phase === phase),
-    );
-    return [...own, ...lost];
+    return getOrAdd(this.#loadedTimes, division, () => {
+      const own = division.intervals.filter((interval) => this.#isLoaded(interval));
+      const lost = division.loaded.filter(
+        ({ isClusterLost, phase }) => isClusterLost && own.some((one) => one.phase === phase),
+      );
+      return [...own, ...lost];
+    });
   }
 }
 

@@ -16,6 +16,8 @@ export class SideOutages {
   readonly #byHitMember = new Map<string, Acknowledgements>();
   /** The members that got requests during the faults of each phase. */
   readonly #loaded = new Map<Phase, Set<string>>();
+  /** The intervals in which each hit member, or the others, had load. Each summary divides the run anew. */
+  readonly #times = new WeakMap<Division, Map<Acknowledgements, readonly Interval[]>>();
 
   /** Where an open-loop request to `member` counts; null if the interval has no sides. Notes that it got one. */
   of(interval: Interval, member: string): Acknowledgements | null {
@@ -36,7 +38,7 @@ export class SideOutages {
 
   #ofHit(intervals: readonly Interval[], division: Division): readonly LongestGaps[] {
     return [...this.#byHitMember].flatMap(([member, acknowledged]) => {
-      const whileHit = division.intervals.filter((interval) => isHitIn(interval, member));
+      const whileHit = this.#timeOf(acknowledged, division, (interval) => isHitIn(interval, member));
       return acknowledged.gapsWithin(intervals, whileHit);
     });
   }
@@ -45,6 +47,11 @@ export class SideOutages {
     // An interval in which all load went to the hit members is no outage of the others.
     const isLoaded = ({ phase, split }: Interval): boolean =>
       split !== undefined && [...(this.#loaded.get(phase) ?? [])].some((member) => sideOf(split, member) === "others");
-    return this.#others.gapsWithin(intervals, division.intervals.filter(isLoaded));
+    return this.#others.gapsWithin(intervals, this.#timeOf(this.#others, division, isLoaded));
+  }
+
+  #timeOf(owner: Acknowledgements, division: Division, isOwn: (interval: Interval) => boolean): readonly Interval[] {
+    const byOwner = getOrAdd(this.#times, division, () => new Map<Acknowledgements, readonly Interval[]>());
+    return getOrAdd(byOwner, owner, () => division.intervals.filter(isOwn));
   }
 }

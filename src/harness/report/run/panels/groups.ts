@@ -1,5 +1,6 @@
 /** Decides which members share a line in the panels of a run's page. */
 
+import { partitionPoint } from "../../../../base/partition-point.ts";
 import { type Interval, isHitIn, type Span, splitIntoIntervals, timedPhases } from "../../../metrics/intervals.ts";
 import { REJOINING_NS } from "../../../metrics/splits.ts";
 import { membersAfter } from "../../../model/membership.ts";
@@ -45,7 +46,10 @@ export function memberGroups({ plan, events, samples, charted }: StoredRun): rea
   const all = [...new Set(placed)];
   const intervals = splitIntoIntervals(timedPhases(plan.phases, events, samples.durationNs), events, all);
   const recentIn = ({ startNs, endNs }: Span): readonly Interval[] =>
-    intervals.filter((one) => one.startNs < endNs && one.endNs + REJOINING_NS > startNs);
+    intervals.slice(
+      partitionPoint(intervals, (one) => one.endNs + REJOINING_NS <= startNs),
+      partitionPoint(intervals, (one) => one.startNs < endNs),
+    );
   const sidesIn = (span: Span): Readonly<Record<Side, readonly string[]>> => {
     const recent = recentIn(span);
     const hit = all.filter((member) => recent.some((interval) => isHitIn(interval, member)));
