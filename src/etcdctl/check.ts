@@ -8,7 +8,7 @@ import { errorLines, type Load, type LoadResult, perfVerdict, runLoad } from "./
 import type { AddCommand } from "./command.ts";
 import { type Context, FORMATS } from "./context.ts";
 import { badArguments, CommandError, ExitCode, errorText } from "./errors.ts";
-import { goQuoted } from "./fields.ts";
+import { goQuoted } from "./quote.ts";
 import { bytesOf } from "./text.ts";
 
 interface CheckOptions {

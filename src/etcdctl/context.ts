@@ -8,6 +8,7 @@ import type { Clock } from "../env/clock.ts";
 import type { StreamNetwork } from "../env/streams.ts";
 import type { MessageLimits } from "../grpc/messages.ts";
 import { badArguments } from "./errors.ts";
+import { type Output, writeOutput } from "./output.ts";
 import { DEFAULT_TLS, type TlsFlags } from "./tls.ts";
 
 /**
@@ -162,7 +163,14 @@ export class Context {
   }
 
   lines(texts: readonly string[]): void {
-    for (const text of texts) this.world.out(`${text}\n`);
+    this.output((output) => {
+      for (const text of texts) output.text(text).text("\n");
+    });
+  }
+
+  /** Prints what `fill` adds, before it returns. */
+  output(fill: (output: Output) => void): void {
+    writeOutput((chunk) => this.world.out(chunk), fill);
   }
 
   close(): void {

@@ -2,9 +2,9 @@
 import { Command } from "commander";
 import { DeleteRangeRequest, DeleteRangeResponse } from "../proto/gen/etcdserverpb.ts";
 import type { Context } from "./context.ts";
-import { goQuoted } from "./fields.ts";
 import { keyRange } from "./get.ts";
 import { print, printDelete } from "./print.ts";
+import { goQuoted } from "./quote.ts";
 
 export interface DelOptions {
   readonly prefix: boolean;

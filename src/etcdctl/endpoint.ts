@@ -7,8 +7,9 @@ import { AlarmType, HashKVResponse, ResponseHeader, StatusResponse } from "../pr
 import { nameOfValue } from "../proto/wire.ts";
 import type { Context } from "./context.ts";
 import { CommandError, ExitCode, errorText } from "./errors.ts";
-import { fieldLines, goQuoted } from "./fields.ts";
+import { fieldLines } from "./fields.ts";
 import { goJson, goString } from "./json.ts";
+import { goQuoted } from "./quote.ts";
 import { printTable } from "./table.ts";
 import { formatDuration, formatSize, parseInt64, parseInteger } from "./text.ts";
 

@@ -1,8 +1,10 @@
 /** The `-w fields` output format. */
 
+import { getOrAdd } from "../base/get-or-add.ts";
 import { type Event, EventType, KeyValue } from "../proto/gen/mvccpb.ts";
 import { type FieldInfo, type MessageCodec, nameOfValue, valueIn } from "../proto/wire.ts";
 import type { Context } from "./context.ts";
+import { type Output, writeOutput } from "./output.ts";
 import { encodeLosslessly } from "./raw-bytes.ts";
 
 type Style = Pick<Context["flags"], "hex" | "compat">;
@@ -12,53 +14,85 @@ const LISTS: ReadonlySet<string> = new Set(["roles", "users"]);
 /** Repeated messages that are each followed by an empty line. */
 const PARAGRAPHS: ReadonlySet<string> = new Set(["members", "alarms"]);
 /** Values that are omitted: an empty error, and in 3.7 the zero revision of responses that do not concern keys. */
-const OMITTED: Readonly<Record<Style["compat"], Readonly<Record<string, unknown>>>> = {
-  "3.4": { error: "" },
-  "3.7": { error: "", revision: 0 },
+const OMITTED: Readonly<Record<Style["compat"], ReadonlyMap<string, unknown>>> = {
+  "3.4": new Map([["error", ""]]),
+  "3.7": new Map(Object.entries({ error: "", revision: 0 })),
 };
 const NAMES: Readonly<Record<string, string>> = { alarm: "AlarmType", keys: "Key" };
-const ESCAPES: Readonly<Record<string, string>> = {
-  "\x07": "\\a",
-  "\b": "\\b",
-  "\f": "\\f",
-  "\n": "\\n",
-  "\r": "\\r",
-  "\t": "\\t",
-  "\v": "\\v",
-  '"': '\\"',
-  "\\": "\\\\",
-};
+
+/** A field, with what each of its lines begins with. */
+interface Labelled {
+  readonly field: FieldInfo;
+  readonly label: string;
+  /** The fields of a message. Null for any other type. */
+  readonly inner: (() => readonly Labelled[]) | null;
+}
+
+/** By the prefix of the labels. A range has many messages of one type. */
+const labelled: Readonly<Record<"" | "Prev", Map<unknown, readonly Labelled[]>>> = { "": new Map(), Prev: new Map() };
 
 /** Formats a response with one value per line. With `style.hex`, IDs are in hexadecimal, padded as in Go. */
-export function fieldLines<Message>(
-  codec: MessageCodec<Message>,
-  message: Message,
-  style: Style,
-  prefix = "",
-): readonly string[] {
-  return codec.fields().flatMap((field) => {
-    const value = valueIn(field, message);
-    if (value === undefined || value === null || OMITTED[style.compat][field.name] === value) return [];
-    const values = field.repeated ? (value as readonly unknown[]) : [value];
-    if (field.message !== undefined) {
-      const { message: inner, name } = field;
-      const end = PARAGRAPHS.has(name) ? [""] : [];
-      const innerPrefix = name.startsWith("prev_kv") ? "Prev" : "";
-      return values.flatMap((each) => [...fieldLines(inner, each, style, innerPrefix), ...end]);
-    }
-    const texts = values.map((each) => valueText(field, each, style.hex));
-    const name = `"${prefix}${nameOf(field)}" :`;
-    return LISTS.has(field.name) ? [[name, ...texts].join(" ")] : texts.map((text) => `${name} ${text}`);
-  });
+export function addFields<Message>(output: Output, codec: MessageCodec<Message>, message: Message, style: Style): void {
+  addMessage(output, labelledFieldsOf(codec, ""), message, style);
+}
+
+/** The lines of `addFields`, for a short response. */
+export function fieldLines<Message>(codec: MessageCodec<Message>, message: Message, style: Style): readonly string[] {
+  const chunks: Uint8Array[] = [];
+  writeOutput(
+    (chunk) => chunks.push(chunk),
+    (output) => addFields(output, codec, message, style),
+  );
+  return Buffer.concat(chunks).toString().split("\n").slice(0, -1);
 }
 
 /** Formats a watch event. Unlike in the protobuf message, the previous value comes first. */
-export function watchEventLines({ type, kv, prevKv }: Event, style: Style): readonly string[] {
-  return [
-    `"Type" : ${nameOfValue(EventType, type)}`,
-    ...(prevKv === null ? [] : fieldLines(KeyValue, prevKv, style, "Prev")),
-    ...(kv === null ? [] : fieldLines(KeyValue, kv, style)),
-  ];
+export function addEventFields(output: Output, { type, kv, prevKv }: Event, style: Style): void {
+  output.text(`"Type" : ${nameOfValue(EventType, type)}\n`);
+  if (prevKv !== null) addMessage(output, labelledFieldsOf(KeyValue, "Prev"), prevKv, style);
+  if (kv !== null) addFields(output, KeyValue, kv, style);
+}
+
+function addMessage(output: Output, fields: readonly Labelled[], message: unknown, style: Style): void {
+  const omitted = OMITTED[style.compat];
+  for (const one of fields) {
+    const { field, label } = one;
+    const value = valueIn(field, message);
+    if (value === undefined || value === null || omitted.get(field.name) === value) continue;
+    if (!field.repeated) addField(output, one, value, style);
+    else if (LISTS.has(field.name)) {
+      output.text(label);
+      for (const each of value as readonly unknown[]) addValue(output, field, each, style);
+      output.text("\n");
+    } else for (const each of value as readonly unknown[]) addField(output, one, each, style);
+  }
+}
+
+function addField(output: Output, { field, label, inner }: Labelled, value: unknown, style: Style): void {
+  if (inner === null) addValue(output.text(label), field, value, style);
+  else addMessage(output, inner(), value, style);
+  if (inner === null || PARAGRAPHS.has(field.name)) output.text("\n");
+}
+
+function addValue(output: Output, { type, values }: FieldInfo, value: unknown, { hex }: Style): void {
+  output.text(" ");
+  if (value instanceof Uint8Array) output.quoted(value);
+  else if (typeof value === "string") output.quoted(encodeLosslessly(value));
+  // Lease IDs, the only signed IDs, are padded to 16 digits.
+  else if (typeof value === "bigint" && hex) output.text(value.toString(16).padStart(type === "int64" ? 16 : 0, "0"));
+  else output.text((values && nameOfValue(values, value)) ?? String(value));
+}
+
+function labelledFieldsOf<Message>(codec: MessageCodec<Message>, prefix: "" | "Prev"): readonly Labelled[] {
+  return getOrAdd(labelled[prefix], codec, () =>
+    codec.fields().map((field) => {
+      const { message, name } = field;
+      const innerPrefix = name.startsWith("prev_kv") ? "Prev" : "";
+      // A transaction contains itself, so the inner fields cannot be listed at once.
+      const inner = message === undefined ? null : () => labelledFieldsOf(message, innerPrefix);
+      return { field, label: `"${prefix}${nameOf(field)}" :`, inner };
+    }),
+  );
 }
 
 function nameOf({ name, repeated }: FieldInfo): string {
@@ -66,38 +100,4 @@ function nameOf({ name, repeated }: FieldInfo): string {
   if (known !== undefined) return known;
   const words = name.split("_").map((word) => (word === "id" ? "ID" : word.charAt(0).toUpperCase() + word.slice(1)));
   return repeated && !LISTS.has(name) ? words.join("").replace(/s$/, "") : words.join("");
-}
-
-function valueText({ type, values }: FieldInfo, value: unknown, hex: boolean): string {
-  if (typeof value === "string" || value instanceof Uint8Array) return goQuoted(value);
-  // Lease IDs, the only signed IDs, are padded to 16 digits.
-  if (typeof value === "bigint" && hex) return value.toString(16).padStart(type === "int64" ? 16 : 0, "0");
-  return nameOfValue(values ?? {}, value) ?? String(value);
-}
-
-/** Quotes like Go's `%q`: printable characters as they are, and escapes for the rest, including invalid UTF-8. */
-export function goQuoted(value: string | Uint8Array): string {
-  const bytes = typeof value === "string" ? encodeLosslessly(value) : Buffer.from(value);
-  let text = "";
-  for (let i = 0; i < bytes.length;) {
-    const lead = bytes[i] as number;
-    const length = lead < 0x80 ? 1 : lead < 0xe0 ? 2 : lead < 0xf0 ? 3 : 4;
-    const part = bytes.subarray(i, i + length);
-    const character = part.toString();
-    const isText = Buffer.from(character).equals(part);
-    text += isText ? (ESCAPES[character] ?? escaped(character)) : byteText(lead);
-    i += isText ? length : 1;
-  }
-  return `"${text}"`;
-}
-
-function escaped(character: string): string {
-  if (character === " " || !/[\p{C}\p{Z}]/u.test(character)) return character;
-  const code = character.codePointAt(0) as number;
-  if (code < 0x80) return byteText(code);
-  return code > 0xffff ? `\\U${code.toString(16).padStart(8, "0")}` : `\\u${code.toString(16).padStart(4, "0")}`;
-}
-
-function byteText(byte: number): string {
-  return `\\x${byte.toString(16).padStart(2, "0")}`;
 }

@@ -86,7 +86,7 @@ export async function leaseList(context: Context): Promise<void> {
   const response = await context.client().lease.list().catch(connectionFailed);
   const simple = (): void => {
     context.line(`found ${response.leases.length} leases`);
-    for (const { id } of response.leases) context.line(leaseName(id));
+    context.lines(response.leases.map(({ id }) => leaseName(id)));
   };
   print(context, LeaseLeasesResponse, response, simple, listJson);
 }

@@ -9,9 +9,9 @@ import type {
 import type { KeyValue } from "../proto/gen/mvccpb.ts";
 import type { MessageCodec } from "../proto/wire.ts";
 import type { Context } from "./context.ts";
-import { fieldLines } from "./fields.ts";
+import { addFields } from "./fields.ts";
 import { goJson } from "./json.ts";
-import { printable } from "./text.ts";
+import type { Output } from "./output.ts";
 
 /**
  * Prints a response in the `--write-out` format. The `simple` callback prints the simple format, and `json` overrides
@@ -28,28 +28,34 @@ export function print<Message>(
   const { format } = context.flags;
   if (format === "json") context.line(json(response));
   else if (format === "protobuf") context.world.out(codec.encode(response));
-  else if (format === "fields") context.lines(fieldLines(codec, response, context.flags));
+  else if (format === "fields") context.output((output) => addFields(output, codec, response, context.flags));
   else simple(context, response);
 }
 
-export function printKeyValue(context: Context, kv: KeyValue, valueOnly = false): void {
-  const { hex } = context.flags;
-  if (!valueOnly) context.line(printable(kv.key, hex));
-  context.line(printable(kv.value, hex));
+/** A key and its value in the simple format. */
+export function addKeyValue(output: Output, kv: KeyValue, isHex: boolean, valueOnly = false): void {
+  if (!valueOnly) output.bytes(kv.key, isHex).text("\n");
+  output.bytes(kv.value, isHex).text("\n");
+}
+
+function printKeyValues(context: Context, kvs: readonly KeyValue[], valueOnly = false): void {
+  context.output((output) => {
+    for (const kv of kvs) addKeyValue(output, kv, context.flags.hex, valueOnly);
+  });
 }
 
 export function printRange(context: Context, response: RangeResponse, valueOnly = false): void {
-  for (const kv of response.kvs) printKeyValue(context, kv, valueOnly);
+  printKeyValues(context, response.kvs, valueOnly);
 }
 
 export function printPut(context: Context, response: PutResponse): void {
   context.line("OK");
-  if (response.prevKv !== null) printKeyValue(context, response.prevKv);
+  if (response.prevKv !== null) printKeyValues(context, [response.prevKv]);
 }
 
 export function printDelete(context: Context, response: DeleteRangeResponse): void {
   context.line(String(response.deleted));
-  for (const kv of response.prevKvs) printKeyValue(context, kv);
+  printKeyValues(context, response.prevKvs);
 }
 
 export function printTxn(context: Context, response: TxnResponse): void {

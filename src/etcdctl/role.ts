@@ -68,7 +68,7 @@ async function getRole(context: Context, args: readonly string[]): Promise<void>
 async function listRoles(context: Context, args: readonly string[]): Promise<void> {
   if (args.length > 0) throw badArguments("role list command requires no arguments");
   print(context, AuthRoleListResponse, await context.client().auth.roles(), (_, { roles }) => {
-    for (const role of roles) context.line(role);
+    context.lines(roles);
   });
 }
 

@@ -6,12 +6,6 @@ export function bytesOf(text: string): Uint8Array {
   return new Uint8Array(encodeLosslessly(text));
 }
 
-/** A key or value for the simple format: raw, or with `hex` each byte as \xNN. */
-export function printable(bytes: Uint8Array, hex: boolean): Uint8Array {
-  if (!hex) return bytes;
-  return bytesOf(Array.from(bytes, (byte) => `\\x${byte.toString(16).padStart(2, "0")}`).join(""));
-}
-
 /** Formats a duration like Go's `time.Duration`. */
 export function formatDuration(ms: number): string {
   const digits = (value: number): string => String(Number(value.toFixed(6)));

@@ -98,7 +98,7 @@ async function getUser(context: Context, args: readonly string[], options: { det
 async function listUsers(context: Context, args: readonly string[]): Promise<void> {
   if (args.length > 0) throw badArguments("user list command requires no arguments");
   print(context, AuthUserListResponse, await context.client().auth.users(), (_, { users }) => {
-    for (const user of users) context.line(user);
+    context.lines(users);
   });
 }
 

@@ -8,11 +8,12 @@ import { Event, EventType } from "../proto/gen/mvccpb.ts";
 import { optionValues, parseWords } from "./command-line.ts";
 import type { Context } from "./context.ts";
 import { badArguments, CommandError, ExitCode } from "./errors.ts";
-import { fieldLines, goQuoted, watchEventLines } from "./fields.ts";
+import { addEventFields, addFields } from "./fields.ts";
 import { keyRange } from "./get.ts";
 import { goJson, goString } from "./json.ts";
 import { pacedWatch } from "./paced-watch.ts";
-import { printKeyValue } from "./print.ts";
+import { addKeyValue } from "./print.ts";
+import { goQuoted } from "./quote.ts";
 import { requireUtf8 } from "./raw-bytes.ts";
 import { Lines } from "./stdin.ts";
 import { parseInteger } from "./text.ts";
@@ -168,16 +169,17 @@ function printWatch(context: Context, response: WatchResponse): void {
     const shown = WatchResponse.create({ header, events, compactRevision, canceled, created });
     context.world.out(WatchResponse.encode(shown));
   } else if (format === "fields") {
-    context.lines([
-      ...fieldLines(ResponseHeader, header, context.flags),
-      ...events.flatMap((each) => watchEventLines(each, context.flags)),
-    ]);
+    context.output((output) => {
+      addFields(output, ResponseHeader, header, context.flags);
+      for (const event of events) addEventFields(output, event, context.flags);
+    });
   } else {
-    for (const event of events) {
-      context.line(typeName(event));
-      if (event.prevKv !== null) printKeyValue(context, event.prevKv);
-      if (event.kv !== null) printKeyValue(context, event.kv);
-    }
+    context.output((output) => {
+      for (const event of events) {
+        output.text(typeName(event)).text("\n");
+        for (const kv of [event.prevKv, event.kv]) if (kv !== null) addKeyValue(output, kv, context.flags.hex);
+      }
+    });
   }
 }
 

@@ -2,8 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Context } from "../../src/etcdctl/context.ts";
-import { fieldLines, goQuoted } from "../../src/etcdctl/fields.ts";
+import { fieldLines } from "../../src/etcdctl/fields.ts";
+import { writeOutput } from "../../src/etcdctl/output.ts";
 import { print } from "../../src/etcdctl/print.ts";
+import { goQuoted } from "../../src/etcdctl/quote.ts";
 import {
   AlarmResponse,
   AlarmType,
@@ -13,6 +15,7 @@ import {
   TxnResponse,
 } from "../../src/proto/gen/etcdserverpb.ts";
 import { KeyValue } from "../../src/proto/gen/mvccpb.ts";
+import fc from "../support/fast-check.ts";
 
 test("strings are quoted as Go quotes them", () => {
   for (const [bytes, quoted] of [
@@ -21,6 +24,41 @@ test("strings are quoted as Go quotes them", () => {
     [Buffer.from([0xff, 0x61, 0xe6, 0x97]), '"\\xffa\\xe6\\x97"'],
   ] as const)
     assert.equal(goQuoted(bytes), quoted);
+});
+
+test("overlong, truncated and unprintable sequences are escaped as Go escapes them", () => {
+  for (const [hex, quoted] of [
+    ["c080", "\\xc0\\x80"],
+    ["e08080", "\\xe0\\x80\\x80"],
+    ["eda080", "\\xed\\xa0\\x80"],
+    ["f4908080", "\\xf4\\x90\\x80\\x80"],
+    ["f8908080", "\\xf8\\x90\\x80\\x80"],
+    ["e6c3a9", "\\xe6é"],
+    ["c285efbbbf", "\\u0085\\ufeff"],
+    ["f48fbfbf", "\\U0010ffff"],
+    ["efbfbd", "\ufffd"],
+  ] as const)
+    assert.equal(goQuoted(Buffer.from(hex, "hex")), `"${quoted}"`);
+});
+
+test("output is the same wherever its chunks end", async () => {
+  const piece = fc.tuple(fc.uint8Array({ maxLength: 600 }), fc.string({ unit: "grapheme" }));
+  await fc.assert(
+    fc.property(fc.array(piece, { maxLength: 20 }), (pieces) => {
+      const chunks: Uint8Array[] = [];
+      writeOutput(
+        (chunk) => chunks.push(chunk),
+        (output) => {
+          for (const [bytes, text] of pieces) output.quoted(bytes).text(text).bytes(bytes, true).bytes(bytes);
+        },
+      );
+      const expected = pieces.flatMap(([bytes, text]) => [
+        Buffer.from(goQuoted(bytes) + text + Buffer.from(bytes).toString("hex").replace(/../g, "\\x$&")),
+        bytes,
+      ]);
+      assert.ok(Buffer.concat(chunks).equals(Buffer.concat(expected)));
+    }),
+  );
 });
 
 test("the fields format prints one value per line", () => {
