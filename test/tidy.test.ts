@@ -680,7 +680,10 @@ const EXTERNAL_IMPORTS: readonly { readonly modules: RegExp; readonly allowed: R
       /^src\/etcd\/(model\.ts|errors\.ts|raft|wal|backend|bolt|backup|mvcc|auth|lease|apply|watch|peer|v2|v2\/http)$|^src\/etcd$/,
     allowed: /^$/,
   },
-  { modules: /^src\/etcd\/backend\/lmdb(\.ts)?$/, allowed: /^(lmdb|node:(fs|fs\/promises|timers\/promises|zlib))$/ },
+  {
+    modules: /^src\/etcd\/backend\/lmdb(\.ts)?$/,
+    allowed: /^(lmdb|@node-rs\/crc32|node:(fs|fs\/promises|timers\/promises))$/,
+  },
   { modules: /^src\/etcd\/auth\/jwt$/, allowed: /^(jose|node:crypto)$/ },
   { modules: /^src\/etcd\/auth\/passwords\.ts$/, allowed: /^bcrypt$/ },
   { modules: /^src\/etcd\/backup\/file\.ts$/, allowed: /^node:fs(\/promises)?$/ },

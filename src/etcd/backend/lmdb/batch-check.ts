@@ -7,7 +7,7 @@
  * reading the values.
  */
 
-import { crc32 } from "node:zlib";
+import { crc32 } from "@node-rs/crc32";
 import { keepShapeOf } from "../../../base/keep-shape.ts";
 
 const POLYNOMIAL_REVERSED = 0xedb88320;

@@ -1,6 +1,6 @@
 /** The checksums of one commit: per record, to verify reads, and per bucket, for the manifest. */
 
-import { crc32 } from "node:zlib";
+import { crc32 } from "@node-rs/crc32";
 import { keepShapeOf } from "../../../base/keep-shape.ts";
 import type { Bucket, Change } from "../backend.ts";
 import { ChecksumTable } from "../checksum-table.ts";
@@ -10,10 +10,7 @@ export interface Checksums extends Totals {
   readonly tables: PerBucket<ChecksumTable>;
 }
 
-/**
- * A value's CRC-32. Node computes that natively, so from 150 bytes on it is faster than our CRC-32C, at 8 KiB by a
- * factor of 5.
- */
+/** A value's CRC-32. From 2 KiB on, the library computes it two to three times as fast as `node:zlib` does. */
 export function checksumOf(value: Uint8Array): number {
   return crc32(value);
 }
