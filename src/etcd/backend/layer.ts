@@ -20,17 +20,23 @@ export class LayerBucket {
   #lowest: Uint8Array | null = null;
   #highest: Uint8Array | null = null;
   /**
-   * The newest changes, as long as each had the highest key so far. They enter `#changes` only when a read needs them,
-   * which spares a bulk load a string and a map entry per key.
+   * The changes whose keys are above all of `#changes`, in ascending order. They enter `#changes` only for a range
+   * read, or for a change among them, which spares most writes a string and a map entry.
    */
   #appended: Change[] = [];
 
-  get(key: string): Change | undefined {
-    this.#index();
-    return this.#changes.get(key);
+  get(key: Uint8Array): Change | undefined {
+    if (!this.mayHave(key)) return undefined;
+    if (!this.#isAmongAppended(key)) return this.#changes.get(textOf(key));
+    const change = this.#appended[partitionPoint(this.#appended, (other) => compareBytes(other.key, key) < 0)];
+    return change !== undefined && compareBytes(change.key, key) === 0 ? change : undefined;
   }
 
-  /** False for a key below all changed ones, as most stored revisions are. It saves converting the key for `get`. */
+  #isAmongAppended(key: Uint8Array): boolean {
+    return this.#appended.length > 0 && compareBytes(key, (this.#appended[0] as Change).key) >= 0;
+  }
+
+  /** False for a key below all changed ones, as most stored revisions are. */
   mayHave(key: Uint8Array): boolean {
     return this.#lowest !== null && compareBytes(key, this.#lowest) >= 0;
   }
@@ -44,7 +50,7 @@ export class LayerBucket {
       return;
     }
     if (!this.mayHave(key)) this.#lowest = key;
-    this.#index();
+    if (this.#isAmongAppended(key)) this.#index();
     this.#insert(change);
   }
 
@@ -69,6 +75,7 @@ export class LayerBucket {
 
   /** Removes the `count` changes with the highest keys, and returns them in key order. */
   takeLast(count: number): readonly Change[] {
+    if (count <= this.#appended.length) return this.#appended.splice(this.#appended.length - count);
     this.#sort();
     return this.#keys.splice(this.#keys.length - count).map((key) => {
       const change = this.#changes.get(key) as Change;

@@ -96,11 +96,12 @@ export class RecordRun {
     return this.#lowest !== null && compareBytes(key, this.#lowest) >= 0;
   }
 
-  get(key: string): Change | undefined {
-    const block = this.#blocks[this.#blockAt(key)];
-    if (block === undefined) return undefined;
-    const at = block.lowerBound(key);
-    return at < block.size && block.key(at) === key ? block.change(at) : undefined;
+  get(key: Uint8Array): Change | undefined {
+    if (!this.mayHave(key)) return undefined;
+    const text = textOf(key);
+    const block = this.#blocks[this.#blockAt(text)] as Block;
+    const at = block.lowerBound(text);
+    return at < block.size && block.key(at) === text ? block.change(at) : undefined;
   }
 
   *all(): Generator<Change> {

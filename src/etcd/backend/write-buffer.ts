@@ -103,7 +103,7 @@ class Layer {
     else this.run.append(run);
   }
 
-  get(bucket: Bucket, key: string): Change | undefined {
+  get(bucket: Bucket, key: Uint8Array): Change | undefined {
     return this.of(bucket).get(key) ?? (bucket === "key" ? this.run?.get(key) : undefined);
   }
 
@@ -263,14 +263,8 @@ export class WriteBuffer implements BucketReader {
   }
 
   #changeOf(bucket: Bucket, key: Uint8Array): Change | undefined {
-    const mayHave =
-      this.#pending.of(bucket).mayHave(key) ||
-      this.#committing?.of(bucket).mayHave(key) ||
-      this.#firstRun(bucket)?.mayHave(key);
-    if (!mayHave) return undefined;
-    const text = textOf(key);
     const aside = bucket === "key" ? this.#aside : null;
-    return aside?.get(text) ?? this.#pending.get(bucket, text) ?? this.#committing?.get(bucket, text);
+    return aside?.get(key) ?? this.#pending.get(bucket, key) ?? this.#committing?.get(bucket, key);
   }
 
   /** The oldest run, which starts with the lowest key of all runs. */

@@ -2,20 +2,22 @@
  * Keys of the `key` bucket, in etcd's layout: 8 bytes of main revision, `_`, 8 bytes of sub revision, big-endian, and a
  * trailing `t` for a tombstone. The bucket is thus sorted by revision, and HashKV covers the same bytes as in etcd.
  */
+import { copyOf } from "../../base/shared-bytes.ts";
+
 const HALF = 2 ** 32;
 const SEPARATOR = 0x5f;
 const TOMBSTONE_MARK = 0x74;
 const PUT_BYTES = 17;
 const TOMBSTONE_BYTES = 18;
 
+/** Returns a plain array, because a `Buffer` among the keys would make V8 discard code that has seen only those. */
 export function revisionKey(main: number, sub: number, isTombstone: boolean): Uint8Array {
-  const key = Buffer.allocUnsafe(isTombstone ? TOMBSTONE_BYTES : PUT_BYTES);
-  writePutKey(key, main, sub);
-  if (isTombstone) key[17] = TOMBSTONE_MARK;
-  return key;
+  writePutKey(copied, main, sub);
+  return copyOf(copied, 0, isTombstone ? TOMBSTONE_BYTES : PUT_BYTES);
 }
 
-const lookedUp = Buffer.alloc(PUT_BYTES);
+const copied = new Uint8Array(TOMBSTONE_BYTES).fill(TOMBSTONE_MARK);
+const lookedUp = new Uint8Array(PUT_BYTES);
 
 /** Returns a put's revision key in a shared buffer that is valid until the next call. Use it only for lookups. */
 export function putKeyForLookup(main: number, sub: number): Uint8Array {
@@ -23,15 +25,13 @@ export function putKeyForLookup(main: number, sub: number): Uint8Array {
   return lookedUp;
 }
 
-const tombstoned = Buffer.alloc(TOMBSTONE_BYTES, TOMBSTONE_MARK);
-
-/** Returns a tombstone's revision key in a shared buffer that is valid until the next call. */
+/** Returns a tombstone's revision key in a shared buffer that is valid until the next key is made. */
 export function tombstoneKeyToCopy(main: number, sub: number): Uint8Array {
-  writePutKey(tombstoned, main, sub);
-  return tombstoned;
+  writePutKey(copied, main, sub);
+  return copied;
 }
 
-function writePutKey(key: Buffer, main: number, sub: number): void {
+function writePutKey(key: Uint8Array, main: number, sub: number): void {
   writeWord(key, 0, Math.floor(main / HALF));
   writeWord(key, 4, main);
   key[8] = SEPARATOR;

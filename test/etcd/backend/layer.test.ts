@@ -1,4 +1,4 @@
-/** A layer keeps appended changes unindexed until they are read, which must not show in any read. */
+/** A layer keeps appended changes unindexed, which must not show in any read. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
@@ -18,15 +18,16 @@ test("appends, overwrites, removals and reads in any order match a map", () => {
       const sorted = [...model.values()].sort(byKey);
       assert.deepEqual(layer.all().toSorted(byKey), sorted);
       assert.ok(sorted.every(({ key }) => layer.mayHave(key)));
+      for (let other = 0; other <= 40; other++) assert.equal(layer.get(Uint8Array.of(other)), model.get(other));
       const read = prng.below(12);
-      if (read === 0) assert.equal(layer.get(String.fromCharCode(number)), change);
       if (read === 1) {
         const cursor = layer.cursor("", null);
         assert.deepEqual([sorted.map(() => cursor.take()), cursor.key], [sorted, null]);
       }
       if (read === 2) {
-        assert.deepEqual(layer.takeLast(1), sorted.slice(-1));
-        model.delete(Math.max(...model.keys()));
+        const taken = sorted.slice(-1 - prng.below(3));
+        assert.deepEqual(layer.takeLast(taken.length), taken);
+        for (const { key } of taken) model.delete(key[0] as number);
       }
     }
   }
