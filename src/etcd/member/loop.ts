@@ -85,7 +85,8 @@ export class Loop {
     this.#options = options;
     this.#listener = listener;
     const { storage, transport, electionMs, memberMutationPoints = CORRECT_MEMBER } = options;
-    this.applyLoop = new ApplyLoop({ ...options, makeHeader, mutationPoints: memberMutationPoints, listener });
+    const soon = (slice: () => void): void => this.scheduleSlice(slice);
+    this.applyLoop = new ApplyLoop({ ...options, soon, makeHeader, mutationPoints: memberMutationPoints, listener });
     this.#coalescer = new CommitCoalescer(options.clock, (messages) => this.#send(messages));
     this.#hedge = new ReadHedge(options.clock, (messages) => this.#send(messages));
     this.#walSync = new WalSync(storage, (number, error) => this.#persisted(number, error));
@@ -154,6 +155,15 @@ export class Loop {
     this.#options.soon(() => this.#turn());
   }
 
+  /**
+   * Schedules a slice of long work. Inputs that arrive until then get their turn before it. They would otherwise queue
+   * behind it, and a quorum round would wait for one more slice at each of its three hops. The slice is not postponed.
+   */
+  scheduleSlice(slice: () => void): void {
+    this.#options.soon(() => this.#turn());
+    this.#options.soon(slice);
+  }
+
   /** Stops the loop: no further turn runs. */
   end(): void {
     this.#ended = true;
@@ -170,8 +180,8 @@ export class Loop {
   }
 
   #turn(): void {
+    if (!this.#turnDue || this.#ended) return;
     this.#turnDue = false;
-    if (this.#ended) return;
     const inputs = this.#inputs;
     this.#inputs = [];
     let isTick = false;

@@ -89,7 +89,7 @@ export class Member {
 
   constructor(options: MemberOptions) {
     this.#options = options;
-    const { identity, clock, storage, soon, heartbeatMs, electionMs, requestMaxBytes, startNumber } = options;
+    const { identity, clock, storage, heartbeatMs, electionMs, requestMaxBytes, startNumber } = options;
     this.#publisher = new Publisher(options, (command) => this.#propose(command, null));
     this.serving = this.#publisher.done;
     void this.serving.then(() => this.#open());
@@ -113,7 +113,7 @@ export class Member {
       readBarrier: () => this.#readBarrier(),
       onCompactionAwaited: (revision) => this.watches.yieldToCompaction(revision),
     });
-    const onWork = (): void => soon(() => this.#syncWatchers());
+    const onWork = (): void => this.#loop.scheduleSlice(() => this.#syncWatchers());
     this.watches = new WatchHub({
       view: this.store,
       makeHeader: this.makeHeader,
@@ -525,7 +525,7 @@ export class Member {
 
   /** Catches up unsynced watchers from history, in slices, so that requests are served in between. */
   #syncWatchers(): void {
-    if (!this.#ended && this.watches.work()) this.#options.soon(() => this.#syncWatchers());
+    if (!this.#ended && this.watches.work()) this.#loop.scheduleSlice(() => this.#syncWatchers());
   }
 
   /** Handles this member's removal from the cluster: stops it after `lingerMs`. */

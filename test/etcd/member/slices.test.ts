@@ -116,6 +116,23 @@ test("with several members, a linearizable read waits for the entry, which anoth
   assert.deepEqual([stale.result?.count, linearizable.result?.count], [1, 0]);
 });
 
+for (const [size, expected] of [
+  [1, 0],
+  [3, 3],
+] as const)
+  test(`Raft runs before the next slice, so a quorum round among ${size} waits for ${expected} slices`, async (t) => {
+    const { cluster, leader } = await filled(size);
+    await beginDelete(cluster, leader);
+    const { mock } = t.mock.method(leader.member.store, "deleteSlice");
+    await stepUntil(cluster, () => mock.callCount() === 1);
+    let slices: number | null = null;
+    void leader.member.confirmLeadership().then((term) => {
+      if (term !== null) slices = mock.callCount() - 1;
+    });
+    await stepUntil(cluster, () => slices !== null);
+    assert.deepEqual([slices, leader.member.isBetweenSlices], [expected, true]);
+  });
+
 test("commits, backups and hashes between slices hold none of the entry, and a restart applies it again", async () => {
   const { cluster, leader } = await filled(1);
   const hashes = () => [track(leader.requests.hash()), track(leader.requests.hashKv({ revision: 0 }))];
