@@ -89,7 +89,7 @@ export interface SnapshotSource {
   readonly bytes: number;
   /** The oldest etcd version that can start from this snapshot. */
   readonly version: string;
-  /** Yields the whole file in pieces of any size. May be called only once. */
+  /** Yields the whole file in pieces of any size, which are never modified afterwards. May be called only once. */
   read(): AsyncIterable<Uint8Array>;
   close(): void;
 }

@@ -1,10 +1,12 @@
 /** Maintenance.Snapshot: streams a backup of the store to a client. */
 import { createHash } from "node:crypto";
 import { AssertionError } from "../../base/assert.ts";
+import { sum } from "../../base/sum.ts";
 import type { Clock, Timer } from "../../env/clock.ts";
 import type { ServerStream } from "../../grpc/server.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
 import { type SnapshotRequest, SnapshotResponse } from "../../proto/gen/etcdserverpb.ts";
+import { fieldPrefix } from "../../proto/wire.ts";
 import { isEtcdError } from "../errors.ts";
 import { type Authorizer, grpcErrorOf, type RequestBackend, type SnapshotSource } from "./backend-interfaces.ts";
 
@@ -12,6 +14,8 @@ type Stream = ServerStream<SnapshotRequest, SnapshotResponse>;
 
 /** Payload size of one response. An empty store fits in one, as in etcd. */
 const CHUNK_BYTES = 64 * 1024;
+/** The protobuf tag of SnapshotResponse's `blob`. */
+const BLOB_TAG = 0x1a;
 /** Maximum concurrent snapshots. Each reads the whole store and keeps freed pages from being reused meanwhile. */
 const STREAMS_MAX = 4;
 /**
@@ -89,33 +93,41 @@ async function sendFile(stream: Stream, file: SnapshotSource, backpressure: Back
   const { version } = file;
   const sha256 = createHash("sha256");
   let remainingBytes = file.bytes;
-  for await (const blob of chunksOf(file.read())) {
+  const last = SnapshotResponse.encode(SnapshotResponse.create({ version }));
+  for await (const { parts, bytes } of chunksOf(file.read())) {
     if (stream.cancelled) return;
-    sha256.update(blob);
-    remainingBytes -= blob.length;
-    const isWritable = stream.send(SnapshotResponse.create({ remainingBytes, blob, version }));
-    if (!isWritable) await backpressure.wait();
+    for (const part of parts) sha256.update(part);
+    remainingBytes -= bytes;
+    const first = SnapshotResponse.encode(SnapshotResponse.create({ remainingBytes }));
+    const pieces = [first, fieldPrefix(BLOB_TAG, bytes), ...parts, last];
+    const length = sum(pieces.map((piece) => piece.length));
+    if (!stream.sendEncoded({ pieces, length, done: null })) await backpressure.wait();
   }
   stream.send(SnapshotResponse.create({ blob: sha256.digest(), version }));
   stream.end();
 }
 
-async function* chunksOf(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  let chunk = Buffer.allocUnsafeSlow(CHUNK_BYTES);
-  let filled = 0;
+/** One response's part of the file. */
+interface Chunk {
+  readonly parts: Uint8Array[];
+  bytes: number;
+}
+
+/** Divides the pieces into chunks of `CHUNK_BYTES`, without copying them. */
+async function* chunksOf(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Chunk> {
+  let chunk: Chunk = { parts: [], bytes: 0 };
   for await (const piece of pieces) {
     for (let taken = 0; taken < piece.length;) {
-      const part = piece.subarray(taken, taken + CHUNK_BYTES - filled);
-      chunk.set(part, filled);
+      const part = piece.subarray(taken, taken + CHUNK_BYTES - chunk.bytes);
+      chunk.parts.push(part);
+      chunk.bytes += part.length;
       taken += part.length;
-      filled += part.length;
-      if (filled < CHUNK_BYTES) continue;
+      if (chunk.bytes < CHUNK_BYTES) continue;
       yield chunk;
-      chunk = Buffer.allocUnsafeSlow(CHUNK_BYTES);
-      filled = 0;
+      chunk = { parts: [], bytes: 0 };
     }
   }
-  if (filled > 0) yield chunk.subarray(0, filled);
+  if (chunk.bytes > 0) yield chunk;
 }
 
 /** Waits for a stream's send queue to drain, and detects a stalled client. */

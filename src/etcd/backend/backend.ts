@@ -45,6 +45,14 @@ export interface Range {
   readonly maxBytes?: number;
 }
 
+export interface BatchRange extends Range {
+  /**
+   * Allows the reader to skip the values. They keep their room in a batch, but their bytes are arbitrary, and their
+   * lengths are not verified.
+   */
+  readonly sizesOnly?: boolean;
+}
+
 /** A buffer that `copyValues` fills. */
 export interface ValueTarget {
   readonly bytes: Uint8Array;
@@ -96,11 +104,11 @@ export interface BucketReader {
    */
   scan(bucket: Bucket, range: Range, visit: (key: Uint8Array, value: Uint8Array) => void): Uint8Array | null;
   /** Like `scan`, without any object per record. Call it through scan-batches.ts, which has the fallback. */
-  scanBatches?(bucket: Bucket, range: Range, visit: VisitBatch): Uint8Array | null;
+  scanBatches?(bucket: Bucket, range: BatchRange, visit: VisitBatch): Uint8Array | null;
 }
 
 /** A read-only snapshot of the backend at one commit, unaffected by later commits. */
-export interface BackendView extends Pick<BucketReader, "range" | "scan"> {
+export interface BackendView extends Pick<BucketReader, "range" | "scan" | "scanBatches"> {
   readonly base: LogBase;
   /** Releases the snapshot. Idempotent. */
   close(): void;

@@ -234,6 +234,7 @@ class LmdbBackend implements Backend {
       base,
       range: (bucket, range) => open().range(bucket, range),
       scan: (bucket, range, visit) => open().scan(bucket, range, visit),
+      scanBatches: (bucket, range, visit) => open().scanBatches(bucket, range, visit),
       close: () => {
         if (!this.#views.delete(view)) return;
         reader.release();

@@ -1,7 +1,12 @@
 /** `BucketReader.scanBatches` for any reader. */
-import type { Bucket, BucketReader, Range, VisitBatch } from "./backend.ts";
+import type { BatchRange, Bucket, BucketReader, VisitBatch } from "./backend.ts";
 
-export function scanBatches(reader: BucketReader, bucket: Bucket, range: Range, visit: VisitBatch): Uint8Array | null {
+export function scanBatches(
+  reader: Pick<BucketReader, "scan" | "scanBatches">,
+  bucket: Bucket,
+  range: BatchRange,
+  visit: VisitBatch,
+): Uint8Array | null {
   return reader.scanBatches ? reader.scanBatches(bucket, range, visit) : reader.scan(bucket, range, asBatches(visit));
 }
 

@@ -4,8 +4,9 @@
  */
 import { bytesAfter } from "../../base/bytes.ts";
 import { AUTH_BUCKETS, authRange } from "../auth/buckets.ts";
-import type { BackendView, Bucket, Range } from "../backend/backend.ts";
-import { type BoltBucket, type BoltFile, type BoltRow, boltFileOf } from "../bolt/write.ts";
+import type { BackendView, BatchRange, Bucket, Range, VisitBatch } from "../backend/backend.ts";
+import { scanBatches } from "../backend/scan-batches.ts";
+import { type AddRow, type BoltBucket, type BoltFile, boltFileOf } from "../bolt/write.ts";
 import { KNOBS, type Knobs } from "../knobs.ts";
 import { mainOf, revisionKey } from "../mvcc/revision-key.ts";
 import { COMPACTION_ROWS } from "./schema.ts";
@@ -22,7 +23,6 @@ type Pause = () => Promise<void>;
 
 /** The default storage version of a backup. */
 const STORAGE_VERSION = "3.7.0";
-const NO_BYTES = new Uint8Array(0);
 
 /**
  * Scans the view once in slices to compute the size, and again while the backup is read. Closes the view when the
@@ -46,70 +46,59 @@ export async function backupOf(
 function bucketsOf(view: BackendView, pause: Pause, slice: Knobs["scan"], version: Uint8Array): readonly BoltBucket[] {
   const all =
     (bucket: Bucket, range: Range = {}): BoltBucket["rows"] =>
-    (sizesOnly) =>
-      slicesOf(view, bucket, { ...range, ...slice }, sizesOnly, pause);
+    (add, sizesOnly) =>
+      slicesOf(view, bucket, { ...range, ...slice, sizesOnly }, add, pause);
+  async function* keyRows(add: AddRow, sizesOnly: boolean): AsyncGenerator<void> {
+    const last = yield* slicesOf(view, "key", { ...slice, sizesOnly }, add, pause);
+    // A restore may have bumped the revision above the last change. etcd's tools take the revision from the last row,
+    // so an empty placeholder follows then.
+    const compacted = compactedIn(view);
+    if (compacted <= (last === null ? 0 : mainOf(last))) return;
+    const placeholder = revisionKey(compacted, 0, false);
+    add(placeholder, placeholder.length);
+  }
   return [
     { name: "alarm", rows: all("alarm") },
-    ...AUTH_BUCKETS.map((name) => {
+    ...AUTH_BUCKETS.map((name): BoltBucket => {
       const { from, to } = authRange(name);
       const rows = all("auth", { from, to });
-      return { name, rows: (sizesOnly: boolean) => withoutPrefix(from.length, rows(sizesOnly)) };
+      return { name, rows: (add, sizesOnly) => rows(withoutPrefix(from.length, add), sizesOnly) };
     }),
-    { name: "cluster", rows: () => fixedRows({ clusterVersion: version }) },
-    { name: "key", rows: (sizesOnly) => withRevisionPlaceholder(compactedIn(view), all("key")(sizesOnly)) },
+    { name: "cluster", rows: (add) => fixedRows({ clusterVersion: version }, add) },
+    { name: "key", rows: keyRows },
     { name: "lease", rows: all("lease") },
     // The member buckets stay empty, because a restore creates a new membership.
-    { name: "members", rows: () => fixedRows({}) },
-    { name: "members_removed", rows: () => fixedRows({}) },
-    { name: "meta", rows: () => fixedRows(metaRows(view, version)) },
+    { name: "members", rows: () => [] },
+    { name: "members_removed", rows: () => [] },
+    { name: "meta", rows: (add) => fixedRows(metaRows(view, version), add) },
   ];
 }
 
-/**
- * Yields a bucket's rows in slices, each within the limits of `range`. With `sizesOnly`, values are not copied and only
- * their lengths are valid.
- */
+/** Adds a bucket's rows in slices, each within the limits of `range`. Returns the last key, or null without any. */
 async function* slicesOf(
   view: BackendView,
   bucket: Bucket,
-  range: Range,
-  sizesOnly: boolean,
+  range: BatchRange,
+  add: AddRow,
   pause: Pause,
-): AsyncGenerator<readonly BoltRow[]> {
-  for (let { from = NO_BYTES } = range; ;) {
-    const bounds = { ...range, from };
-    const seen: BoltRow[] = [];
-    if (sizesOnly) view.scan(bucket, bounds, (key, value) => seen.push({ key, value }));
-    const rows = sizesOnly ? seen : view.range(bucket, bounds);
-    const last = rows.at(-1);
-    if (last === undefined) return;
-    yield rows;
-    from = bytesAfter(last.key);
+): AsyncGenerator<void, Uint8Array | null> {
+  const addBatch: VisitBatch = (bytes, offsets) => {
+    for (let i = 0; i + 2 < offsets.length; i += 2) {
+      const keyAt = offsets[i] as number;
+      add(bytes.subarray(keyAt, offsets[i + 2]), (offsets[i + 1] as number) - keyAt);
+    }
+  };
+  for (let last: Uint8Array | null = null; ;) {
+    const next = scanBatches(view, bucket, last === null ? range : { ...range, from: bytesAfter(last) }, addBatch);
+    if (next === null) return last;
+    last = next;
+    yield;
     await pause();
   }
 }
 
-async function* withoutPrefix(
-  length: number,
-  slices: AsyncIterable<readonly BoltRow[]>,
-): AsyncGenerator<readonly BoltRow[]> {
-  for await (const rows of slices) yield rows.map(({ key, value }) => ({ key: key.subarray(length), value }));
-}
-
-/**
- * Appends an empty placeholder row if a restore bumped the revision above the last change, because etcd's tools take
- * the revision from the last row.
- */
-async function* withRevisionPlaceholder(
-  revision: number,
-  slices: AsyncIterable<readonly BoltRow[]>,
-): AsyncGenerator<readonly BoltRow[]> {
-  let last = 0;
-  for await (const rows of slices) {
-    last = mainOf((rows.at(-1) as BoltRow).key);
-    yield rows;
-  }
-  if (revision > last) yield [{ key: revisionKey(revision, 0, false), value: NO_BYTES }];
+function withoutPrefix(length: number, add: AddRow): AddRow {
+  return (row, keyBytes) => add(row.subarray(length), keyBytes - length);
 }
 
 /** Returns the compacted revision, or 0 if the store was never compacted. */
@@ -135,10 +124,12 @@ function metaRows(view: BackendView, version: Uint8Array): Readonly<Record<strin
   };
 }
 
-async function* fixedRows(rows: Readonly<Record<string, Uint8Array>>): AsyncGenerator<readonly BoltRow[]> {
-  yield Object.keys(rows)
-    .sort()
-    .map((name) => ({ key: Buffer.from(name), value: rows[name] as Uint8Array }));
+function* fixedRows(rows: Readonly<Record<string, Uint8Array>>, add: AddRow): Generator<void> {
+  for (const name of Object.keys(rows).sort()) {
+    const key = Buffer.from(name);
+    add(Buffer.concat([key, rows[name] as Uint8Array]), key.length);
+  }
+  yield;
 }
 
 function number64(value: number): Uint8Array {

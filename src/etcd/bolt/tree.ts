@@ -1,5 +1,6 @@
 /** Lays sorted rows out as the pages of a bbolt B+tree, in one pass. */
 import { assert } from "../../base/assert.ts";
+import { compareBytes } from "../../base/bytes.ts";
 import { ELEMENT_BYTES, IS_BUCKET, PAGE_HEADER_BYTES, PAGE_KIND } from "./format.ts";
 
 /** bbolt's page size on most machines. Readers take the size from the meta page. */
@@ -9,32 +10,73 @@ export const PAGE_BYTES = 4096;
  * one child at its next compaction.
  */
 const CHILDREN_MIN = 2;
+/** Pages are encoded into blocks of this size, because allocating each on its own costs more than filling it. */
+const BLOCK_BYTES = 16 * PAGE_BYTES;
 
-/** A page element: a key with its value (leaf) or with its child page (branch). */
-interface Element {
-  readonly key: Uint8Array;
-  /** The row's value. Used by leaf elements only, as is `isBucket`. */
-  readonly value: Uint8Array;
-  readonly isBucket: boolean;
-  /** The child's page id. Used by branch elements only. */
-  readonly child: number;
+/** The elements of the page that is being filled. Their keys and values lie end to end, as they will in the page. */
+class Node {
+  readonly kind: number;
+  /** Element `i` has its key at `offsets[2 * i]` and its value at `offsets[2 * i + 1]`. The last offset is the end. */
+  readonly offsets: number[] = [0];
+  /** For each element, its flags in a leaf, or its child's page id in a branch. */
+  readonly words: number[] = [];
+  data: Uint8Array = new Uint8Array(PAGE_BYTES);
+
+  constructor(kind: number) {
+    this.kind = kind;
+  }
+
+  get count(): number {
+    return this.words.length;
+  }
+
+  get dataBytes(): number {
+    return this.offsets[2 * this.count] as number;
+  }
+
+  /** The size of the page's header, elements and data. */
+  get bytes(): number {
+    return PAGE_HEADER_BYTES + this.count * ELEMENT_BYTES + this.dataBytes;
+  }
+
+  /** The key is valid until the next `add`. */
+  key(index: number): Uint8Array {
+    return this.data.subarray(this.offsets[2 * index], this.offsets[2 * index + 1]);
+  }
+
+  /** Copies `row`, which is a key followed by its value. */
+  add(row: Uint8Array, keyBytes: number, word: number): void {
+    const start = this.dataBytes;
+    if (start + row.length > this.data.length) {
+      const larger = new Uint8Array(start + row.length);
+      larger.set(this.data.subarray(0, start));
+      this.data = larger;
+    }
+    this.data.set(row, start);
+    this.offsets.push(start + keyBytes, start + row.length);
+    this.words.push(word);
+  }
+
+  truncate(count: number): void {
+    this.offsets.length = 2 * count + 1;
+    this.words.length = count;
+  }
 }
-
-interface Level {
-  elements: Element[];
-  bytes: number;
-}
-
-const NO_BYTES = new Uint8Array(0);
 
 /** Assigns page ids in write order, starting at 2, and encodes the pages. */
 export class PageSequence {
-  readonly #write: ((page: Uint8Array) => void) | null;
+  readonly #isEncoding: boolean;
   #next = 2;
+  /** The pages that `take` has yet to return are in `#full`, and then in `#block` from `#start` to `#end`. */
+  #full: Uint8Array[] = [];
+  #block = new Uint8Array(0);
+  #view = new DataView(this.#block.buffer);
+  #start = 0;
+  #end = 0;
 
-  /** With a null `write`, pages are only counted and values are not read. */
-  constructor(write: ((page: Uint8Array) => void) | null) {
-    this.#write = write;
+  /** Without `isEncoding`, pages are only counted. */
+  constructor(isEncoding: boolean) {
+    this.#isEncoding = isEncoding;
   }
 
   /** Number of pages so far, including the two meta pages. */
@@ -42,13 +84,65 @@ export class PageSequence {
     return this.#next;
   }
 
-  /** Adds a page and returns its id. `bytes` is the total size of its header, elements and data. */
-  add(kind: number, elements: readonly Element[], bytes: number): number {
+  /** Adds a node as a page with any overflow pages, and returns its id. */
+  add(node: Node): number {
     const number = this.#next;
-    const pages = Math.ceil(bytes / PAGE_BYTES);
+    const pages = Math.ceil(node.bytes / PAGE_BYTES);
     this.#next += pages;
-    this.#write?.(encodePage(number, kind, elements, pages));
+    if (this.#isEncoding) this.#encode(node, number, pages);
     return number;
+  }
+
+  /** Returns the bytes of the pages that were added since the last call. */
+  take(): readonly Uint8Array[] {
+    this.#cut();
+    return this.#full.splice(0);
+  }
+
+  #cut(): void {
+    if (this.#start < this.#end) this.#full.push(this.#block.subarray(this.#start, this.#end));
+    this.#start = this.#end;
+  }
+
+  /** Returns the offset of `bytes` zeros in `#block`. */
+  #reserve(bytes: number): number {
+    if (this.#end + bytes > this.#block.length) {
+      this.#cut();
+      this.#block = new Uint8Array(Math.max(bytes, BLOCK_BYTES));
+      this.#view = new DataView(this.#block.buffer);
+      this.#start = 0;
+      this.#end = 0;
+    }
+    this.#end += bytes;
+    return this.#end - bytes;
+  }
+
+  #encode({ kind, count, offsets, words, data, dataBytes }: Node, number: number, pages: number): void {
+    const page = this.#reserve(pages * PAGE_BYTES);
+    const view = this.#view;
+    view.setBigUint64(page, BigInt(number), true);
+    view.setUint16(page + 8, kind, true);
+    view.setUint16(page + 10, count, true);
+    view.setUint32(page + 12, pages - 1, true);
+    const dataAt = page + PAGE_HEADER_BYTES + count * ELEMENT_BYTES;
+    for (let i = 0; i < count; i++) {
+      const element = page + PAGE_HEADER_BYTES + i * ELEMENT_BYTES;
+      const keyAt = offsets[2 * i] as number;
+      const valueAt = offsets[2 * i + 1] as number;
+      // bbolt stores the key's offset relative to its element header.
+      const distance = dataAt + keyAt - element;
+      if (kind === PAGE_KIND.leaf) {
+        view.setUint32(element, words[i] as number, true);
+        view.setUint32(element + 4, distance, true);
+        view.setUint32(element + 8, valueAt - keyAt, true);
+        view.setUint32(element + 12, (offsets[2 * i + 2] as number) - valueAt, true);
+      } else {
+        view.setUint32(element, distance, true);
+        view.setUint32(element + 4, valueAt - keyAt, true);
+        view.setBigUint64(element + 8, BigInt(words[i] as number), true);
+      }
+    }
+    this.#block.set(data.subarray(0, dataBytes), dataAt);
   }
 }
 
@@ -59,88 +153,54 @@ export class PageSequence {
  */
 export class TreeWriter {
   readonly #pages: PageSequence;
-  readonly #levels: Level[] = [{ elements: [], bytes: PAGE_HEADER_BYTES }];
-  #last: Uint8Array = NO_BYTES;
+  readonly #leaf = new Node(PAGE_KIND.leaf);
+  /** The open branch of each level, from the lowest. */
+  readonly #branches: Node[] = [];
 
   constructor(pages: PageSequence) {
     this.#pages = pages;
   }
 
-  /** Keys must be non-empty and strictly ascending. The caller must not modify the bytes until `finish`. */
-  add(key: Uint8Array, value: Uint8Array, isBucket = false): void {
-    assert(Buffer.compare(this.#last, key) < 0, "rows come in order");
-    this.#last = key;
-    this.#addTo(0, { key, value, isBucket, child: 0 });
+  /** Copies `row`, which is a key followed by its value. Keys must be non-empty and strictly ascending. */
+  add(row: Uint8Array, keyBytes: number, isBucket = false): void {
+    const leaf = this.#leaf;
+    const isAscending = leaf.count === 0 || compareBytes(leaf.key(leaf.count - 1), row.subarray(0, keyBytes)) < 0;
+    assert(keyBytes > 0 && isAscending, "rows come in order");
+    if (leaf.count > 0 && !fits(leaf, row)) this.#close(leaf, 0);
+    leaf.add(row, keyBytes, isBucket ? IS_BUCKET : 0);
   }
 
   /** Writes the remaining pages and returns the root's page id. An empty tree is an empty leaf. */
   finish(): number {
-    for (let height = 0; ; height++) {
-      const page = this.#close(height);
-      if (height === this.#levels.length - 1) return page.child;
-      this.#addTo(height + 1, page);
+    let node = this.#leaf;
+    for (let level = 0; level < this.#branches.length; level++) {
+      this.#close(node, level);
+      node = this.#branches[level] as Node;
     }
+    return this.#pages.add(node);
   }
 
-  #addTo(height: number, element: Element): void {
-    this.#levels[height] ??= { elements: [], bytes: PAGE_HEADER_BYTES };
-    const level = this.#levels[height] as Level;
-    if (level.bytes + sizeOf(element) > PAGE_BYTES) {
-      if (height === 0 && level.elements.length > 0) this.#addTo(1, this.#close(0));
-      // A branch with too few children to split grows into overflow pages instead.
-      else if (level.elements.length > CHILDREN_MIN) this.#splitBranch(height);
+  /** Writes a node as a page, adds that to the branch at the level `parent`, and empties the node. */
+  #close(node: Node, parent: number): void {
+    this.#addChild(parent, node.key(0), this.#pages.add(node));
+    node.truncate(0);
+  }
+
+  #addChild(level: number, key: Uint8Array, child: number): void {
+    this.#branches[level] ??= new Node(PAGE_KIND.branch);
+    const branch = this.#branches[level];
+    // A branch with too few children to split grows into overflow pages instead.
+    if (branch.count > CHILDREN_MIN && !fits(branch, key)) {
+      const last = branch.count - 1;
+      const [lastKey, lastChild] = [branch.key(last).slice(), branch.words[last] as number];
+      branch.truncate(last);
+      this.#close(branch, level + 1);
+      branch.add(lastKey, lastKey.length, lastChild);
     }
-    level.elements.push(element);
-    level.bytes += sizeOf(element);
-  }
-
-  #splitBranch(height: number): void {
-    const level = this.#levels[height] as Level;
-    const last = level.elements.pop() as Element;
-    level.bytes -= sizeOf(last);
-    this.#addTo(height + 1, this.#close(height));
-    this.#addTo(height, last);
-  }
-
-  /** Writes a level's elements as a page, and returns the element that points to it from the parent. */
-  #close(height: number): Element {
-    const level = this.#levels[height] as Level;
-    const { elements, bytes } = level;
-    const child = this.#pages.add(height === 0 ? PAGE_KIND.leaf : PAGE_KIND.branch, elements, bytes);
-    level.elements = [];
-    level.bytes = PAGE_HEADER_BYTES;
-    return { key: elements[0]?.key ?? NO_BYTES, value: NO_BYTES, isBucket: false, child };
+    branch.add(key, key.length, child);
   }
 }
 
-function sizeOf({ key, value }: Element): number {
-  return ELEMENT_BYTES + key.length + value.length;
-}
-
-function encodePage(number: number, kind: number, elements: readonly Element[], pages: number): Uint8Array {
-  const page = Buffer.alloc(pages * PAGE_BYTES);
-  page.writeBigUInt64LE(BigInt(number), 0);
-  page.writeUInt16LE(kind, 8);
-  page.writeUInt16LE(elements.length, 10);
-  page.writeUInt32LE(pages - 1, 12);
-  let data = PAGE_HEADER_BYTES + elements.length * ELEMENT_BYTES;
-  for (const [i, { key, value, isBucket, child }] of elements.entries()) {
-    const element = PAGE_HEADER_BYTES + i * ELEMENT_BYTES;
-    // bbolt stores the key's offset relative to its element header.
-    const distance = data - element;
-    if (kind === PAGE_KIND.leaf) {
-      page.writeUInt32LE(isBucket ? IS_BUCKET : 0, element);
-      page.writeUInt32LE(distance, element + 4);
-      page.writeUInt32LE(key.length, element + 8);
-      page.writeUInt32LE(value.length, element + 12);
-    } else {
-      page.writeUInt32LE(distance, element);
-      page.writeUInt32LE(key.length, element + 4);
-      page.writeBigUInt64LE(BigInt(child), element + 8);
-    }
-    page.set(key, data);
-    page.set(value, data + key.length);
-    data += key.length + value.length;
-  }
-  return page;
+function fits(node: Node, row: Uint8Array): boolean {
+  return node.bytes + ELEMENT_BYTES + row.length <= PAGE_BYTES;
 }

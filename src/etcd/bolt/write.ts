@@ -3,18 +3,16 @@ import { assert } from "../../base/assert.ts";
 import { BUCKET_BYTES, encodeMeta, PAGE_HEADER_BYTES, PAGE_KIND } from "./format.ts";
 import { PAGE_BYTES, PageSequence, TreeWriter } from "./tree.ts";
 
-export interface BoltRow {
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
-}
+/** Adds a row, which is a key of `keyBytes` followed by its value. The bytes need only be valid during the call. */
+export type AddRow = (row: Uint8Array, keyBytes: number) => void;
 
 export interface BoltBucket {
   readonly name: string;
   /**
-   * Yields all rows in key order, in slices, and may yield to the event loop between them. It is called twice and must
-   * return the same rows both times. With `sizesOnly`, only the lengths of the values are used.
+   * Adds all rows in key order, and yields after each slice of them. It is called twice and must add the same rows both
+   * times. With `sizesOnly`, only the lengths of the values are used.
    */
-  rows(sizesOnly: boolean): AsyncIterable<readonly BoltRow[]>;
+  rows(add: AddRow, sizesOnly: boolean): AsyncIterable<void> | Iterable<void>;
 }
 
 export interface BoltFile {
@@ -29,7 +27,7 @@ export interface BoltFile {
  */
 export async function boltFileOf(buckets: readonly BoltBucket[]): Promise<BoltFile> {
   const ordered = [...buckets].sort((a, b) => Buffer.compare(Buffer.from(a.name), Buffer.from(b.name)));
-  const counted = new PageSequence(null);
+  const counted = new PageSequence(false);
   let root = 0;
   for await (const done of writeBuckets(ordered, counted, true)) root = done;
   const { count: pages } = counted;
@@ -38,13 +36,13 @@ export async function boltFileOf(buckets: readonly BoltBucket[]): Promise<BoltFi
     async *read() {
       // Both meta pages describe the same state; bbolt uses the one with the higher transaction id.
       for (const number of [0, 1]) yield metaPage(number, root, pages);
-      let written: Uint8Array[] = [];
-      const sequence = new PageSequence((page) => written.push(page));
-      for await (const _ of writeBuckets(ordered, sequence, false)) {
-        yield* written;
-        written = [];
-      }
-      assert(sequence.count === pages, "both passes see the same rows", { counted: pages, written: sequence.count });
+      const sequence = new PageSequence(true);
+      let writtenRoot = 0;
+      for await (writtenRoot of writeBuckets(ordered, sequence, false)) yield* sequence.take();
+      assert(sequence.count === pages && writtenRoot === root, "both passes see the same rows", {
+        counted: pages,
+        written: sequence.count,
+      });
     },
   };
 }
@@ -61,13 +59,11 @@ async function* writeBuckets(
   const names = new TreeWriter(pages);
   for (const { name, rows } of buckets) {
     const tree = new TreeWriter(pages);
-    for await (const slice of rows(sizesOnly)) {
-      for (const { key, value } of slice) tree.add(key, value);
-      yield 0;
-    }
+    for await (const _ of rows((row, keyBytes) => tree.add(row, keyBytes), sizesOnly)) yield 0;
     const bucket = Buffer.alloc(BUCKET_BYTES);
     bucket.writeBigUInt64LE(BigInt(tree.finish()));
-    names.add(Buffer.from(name), bucket, true);
+    const key = Buffer.from(name);
+    names.add(Buffer.concat([key, bucket]), key.length, true);
   }
   yield names.finish();
 }

@@ -108,6 +108,7 @@ const READS: Readonly<Record<string, (backend: Backend) => unknown>> = {
   range: (backend) => backend.range("key", { to: changeOf("key", 51).key }),
   scan: (backend) => backend.scan("key", { from: changeOf("key", 50).key, limit: 1 }, () => assert.fail("visited")),
   view: (backend) => backend.view().range("key", {}),
+  batches: (backend) => backend.view().scanBatches?.("key", {}, () => {}),
   copy: (backend) => backend.copyTo("copy"),
   defragment: (backend) => backend.defragment(),
 };

@@ -8,11 +8,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import type { LogIndex, MemberId, Term } from "../../../src/base/ids.ts";
-import type { Change } from "../../../src/etcd/backend/backend.ts";
+import { type Change, DamageError } from "../../../src/etcd/backend/backend.ts";
 import { openLmdbBackend } from "../../../src/etcd/backend/lmdb.ts";
 import { readBackup, summaryOfFile } from "../../../src/etcd/backup/file.ts";
 import { backupOf } from "../../../src/etcd/backup/save.ts";
-import { boltFileOf } from "../../../src/etcd/bolt/write.ts";
+import { type AddRow, boltFileOf } from "../../../src/etcd/bolt/write.ts";
 import { EnvironmentError } from "../../../src/etcd/boot/environment.ts";
 import { ConfigError } from "../../../src/etcd/config/flags.ts";
 import type { LogBase } from "../../../src/etcd/model.ts";
@@ -23,6 +23,7 @@ import { Lease } from "../../../src/proto/gen/leasepb.ts";
 import { KeyValue } from "../../../src/proto/gen/mvccpb.ts";
 import { removeOnExit } from "../../support/resources.ts";
 import { smallDisk, whyNoSmallDisk } from "../../support/small-disk.ts";
+import { damageAt, flipBit } from "../backend/damage.ts";
 
 type Rows = Readonly<Record<string, readonly (readonly [key: string | Uint8Array, value: string | Uint8Array])[]>>;
 
@@ -44,8 +45,10 @@ function put(revision: number, key: string, value = "v"): readonly [Uint8Array, 
 async function write(path: string, rows: Rows): Promise<void> {
   const buckets = Object.entries(rows).map(([name, all]) => ({
     name,
-    async *rows() {
-      yield all.map(([key, value]) => ({ key: Buffer.from(key), value: Buffer.from(value) }));
+    *rows(add: AddRow) {
+      for (const [key, value] of all)
+        add(Buffer.concat([Buffer.from(key), Buffer.from(value)]), Buffer.from(key).length);
+      yield;
     },
   }));
   const file = await boltFileOf(buckets);
@@ -291,6 +294,30 @@ test("a backup is a point-in-time copy, despite concurrent commits and defragmen
   await assert.rejects(writeWithSum(path, unread.read()), /^BackendError: the store was closed/);
   unread.close();
 });
+
+for (const [size, padding] of [
+  ["small", 100],
+  ["large", 10_000],
+] as const)
+  test(`a backup counts its pages without reading a ${size} value, and never sends a damaged one`, async (context) => {
+    const path = join(folderOf(context), "db");
+    const backend = await openLmdbBackend(path);
+    const changes = Array.from({ length: 600 }, (_, n): Change => {
+      const [key, value] = put(2 + n, `k${n}`, `value-${n}.`.padEnd(padding));
+      return { bucket: "key", key, value };
+    });
+    await backend.commit(changes, baseOf(1)).durable;
+    damageAt(path, "value-500.", (file, at) => flipBit(file, at));
+    const backup = await backupOf(backend.view(), async () => {});
+    const sent: Uint8Array[] = [];
+    await assert.rejects(async () => {
+      for await (const piece of backup.read()) sent.push(piece);
+    }, DamageError);
+    const bytes = Buffer.concat(sent);
+    assert.deepEqual([bytes.includes("value-100."), bytes.includes("alue-500.")], [true, false]);
+    backup.close();
+    await backend.close();
+  });
 
 function baseOf(index: number): LogBase {
   return { index: index as LogIndex, term: 1 as Term, configuration: { voters: [1n as MemberId], learners: [] } };

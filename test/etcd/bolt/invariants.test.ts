@@ -22,16 +22,18 @@ function keysOf(lengths: readonly number[]): Buffer[] {
 
 /** Writes a tree with one leaf per key, walks it independently of the product's reader, and returns its height. */
 function checkedHeight(keys: readonly Buffer[]): number {
-  const unreached = new Map<number, Buffer>();
-  let next = 2;
-  const tree = new TreeWriter(
-    new PageSequence((bytes) => {
-      unreached.set(next, bytes as Buffer);
-      next += bytes.length / PAGE_BYTES;
-    }),
-  );
+  const pages = new PageSequence(true);
+  const tree = new TreeWriter(pages);
   const value = new Uint8Array(PAGE_BYTES / 2);
-  for (const key of keys) tree.add(key, value);
+  for (const key of keys) tree.add(Buffer.concat([key, value]), key.length);
+  const root = tree.finish();
+  const file = Buffer.concat(pages.take());
+  assert.equal(file.length, (pages.count - 2) * PAGE_BYTES);
+  const unreached = new Map<number, Buffer>();
+  for (let at = 0, end = 0; at < file.length; at = end) {
+    end = at + (1 + file.readUInt32LE(at + 12)) * PAGE_BYTES;
+    unreached.set(2 + at / PAGE_BYTES, file.subarray(at, end));
+  }
   let seen = 0;
   const walk = (number: number): number => {
     const page = unreached.get(number);
@@ -54,7 +56,7 @@ function checkedHeight(keys: readonly Buffer[]): number {
     assert.ok(heights.size <= 1, "all leaves are at one depth");
     return 1 + Math.max(0, ...heights);
   };
-  const height = walk(tree.finish());
+  const height = walk(root);
   assert.deepEqual([seen, unreached.size], [keys.length, 0], "every row and page is reachable");
   return height;
 }

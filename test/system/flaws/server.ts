@@ -136,8 +136,10 @@ function corruptLaterBackups(): void {
   GrpcServer.prototype.streaming = function (method, handler) {
     streaming.call(this, method, (stream) => {
       if (method === Maintenance.Snapshot && ++backups > 1) {
-        const send = stream.send.bind(stream);
-        stream.send = (chunk) => send({ ...chunk, blob: chunk.blob.map((byte, i) => (i === 0 ? byte ^ 1 : byte)) });
+        stream.sendEncoded = ({ pieces }) => {
+          const chunk = Maintenance.Snapshot.response.decode(Buffer.concat(pieces));
+          return stream.send({ ...chunk, blob: chunk.blob.map((byte, i) => (i === 0 ? byte ^ 1 : byte)) });
+        };
       }
       handler(stream);
     });

@@ -7,6 +7,7 @@ import type { Transaction } from "lmdb";
 import { assert } from "../../../base/assert.ts";
 import { copyOf } from "../../../base/shared-bytes.ts";
 import {
+  type BatchRange,
   type Bucket,
   type BucketReader,
   KEY_MAX_BYTES,
@@ -150,7 +151,7 @@ export class CommitReader implements BucketReader {
     return this.scanBatches(bucket, range, (bytes, offsets) => visitRecords(bytes, offsets, visit));
   }
 
-  scanBatches(bucket: Bucket, range: Range, visit: VisitBatch): Uint8Array | null {
+  scanBatches(bucket: Bucket, range: BatchRange, visit: VisitBatch): Uint8Array | null {
     const scratch = forScans ?? new Scratch();
     forScans = null;
     try {
@@ -160,8 +161,9 @@ export class CommitReader implements BucketReader {
     }
   }
 
-  #scan(bucket: Bucket, range: Range, visit: VisitBatch, scratch: Scratch): Uint8Array | null {
+  #scan(bucket: Bucket, range: BatchRange, visit: VisitBatch, scratch: Scratch): Uint8Array | null {
     const { from = NO_BYTES, to, limit = Number.POSITIVE_INFINITY, maxBytes = Number.POSITIVE_INFINITY } = range;
+    const hasValues = range.sizesOnly !== true;
     assert(from.length <= KEY_MAX_BYTES, "a key is at most KEY_MAX_BYTES long", { bytes: from.length });
     const expected = this.checksums.tables[bucket].seek(from);
     const [number, cursor] = [bucketNumberOf(bucket), new TreeCursor(this.file, this.#tree, this.#damaged)];
@@ -178,10 +180,10 @@ export class CommitReader implements BucketReader {
         if (keyLength === null) throw this.#missingFrom(bucket, last ?? from);
         const length = cursor.valueLength();
         const valueAt = end + keyLength;
-        cursor.copyRecord(scratch.reserve(end, keyLength + length), end, keyLength, length);
+        cursor.copyRecord(scratch.reserve(end, keyLength + length), end, keyLength, hasValues ? length : 0);
         const checksum = expected.take(scratch.bytes, end, valueAt);
         if (checksum === null) throw this.#missingFrom(bucket, last ?? from);
-        check.add(scratch.bytes, valueAt, length, checksum);
+        if (hasValues) check.add(scratch.bytes, valueAt, length, checksum);
         end = valueAt + length;
         offsets.push(valueAt, end);
         count++;

@@ -119,7 +119,10 @@ export class TreeCursor {
     return length;
   }
 
-  /** Copies the current record's key and then its value. The lengths must come from `keyLengthIn` and `valueLength`. */
+  /**
+   * Copies the current record's key and then its value. The lengths must come from `keyLengthIn` and `valueLength`, but
+   * that of the value may be 0 instead.
+   */
   copyRecord(target: Uint8Array, at: number, keyLength: number, valueLength: number): void {
     const isLarge = this.#isLarge();
     const bytesInPage = isLarge ? keyLength : keyLength + valueLength;
