@@ -374,7 +374,15 @@ export interface StoreEvent {
   readonly kind: "put" | "delete";
   readonly kv: StoredKeyValue;
   /** The previous version, or null if the key was absent. */
-  readonly previous: StoredKeyValue | null;
+  readonly previous: PreviousVersion | null;
+}
+
+/** The version that a change has replaced. Few requests and watchers ask for it, so it is read only on demand. */
+export interface PreviousVersion {
+  /** The size of its key and value, or an upper bound of that. */
+  readonly bytes: number;
+  /** Call it at the latest when its change is published, because a later compaction may remove the version. */
+  read(): StoredKeyValue;
 }
 
 /** A token bucket's refill rate and size, in requests. */

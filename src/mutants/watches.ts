@@ -4,7 +4,7 @@ import { isEtcdError } from "../etcd/errors.ts";
 import type { Member } from "../etcd/member/member.ts";
 import { CORRECT_MEMBER } from "../etcd/member/mutation-points.ts";
 import type { MemberOptions } from "../etcd/member/options.ts";
-import type { StoreEvent } from "../etcd/model.ts";
+import type { PreviousVersion, StoredKeyValue, StoreEvent } from "../etcd/model.ts";
 import type { ClientRequests } from "../etcd/service/mutation-hooks.ts";
 
 type WatchStream = ReturnType<Member["watches"]["openStream"]>;
@@ -22,6 +22,10 @@ function isSelected(changes: readonly StoreEvent[]): boolean {
   return (changes[0]?.kv.modRevision ?? 1) % EVERY === 0;
 }
 
+export function asPrevious(kv: StoredKeyValue): PreviousVersion {
+  return { bytes: kv.key.length + kv.value.length, read: () => kv };
+}
+
 export const dropSome: EventMutation = (changes) => (isSelected(changes) ? [] : changes);
 
 export const duplicateSome: EventMutation = (changes) => (isSelected(changes) ? [...changes, ...changes] : changes);
@@ -31,7 +35,7 @@ export const dropDeletes: EventMutation = (changes) => changes.filter(({ kind })
 /** Reports the new key-value pair as the previous one. */
 export const mixUpPrevious: EventMutation = (changes) =>
   isSelected(changes)
-    ? changes.map((change) => ({ ...change, previous: change.previous === null ? null : change.kv }))
+    ? changes.map((change) => ({ ...change, previous: change.previous === null ? null : asPrevious(change.kv) }))
     : changes;
 
 export const sendOldValues: EventMutation = (changes) => {
@@ -39,7 +43,7 @@ export const sendOldValues: EventMutation = (changes) => {
   return changes.map((change) => ({
     kind: change.kind,
     previous: change.previous,
-    kv: { ...change.kv, value: change.previous?.value ?? change.kv.value },
+    kv: { ...change.kv, value: change.previous?.read().value ?? change.kv.value },
   }));
 };
 
@@ -49,7 +53,11 @@ export function outOfOrder(): EventMutation {
   return (changes) => {
     if (changes.length === 0) return changes;
     const late = held;
-    held = late.length === 0 && isSelected(changes) ? changes : [];
+    // A compaction may remove the previous versions while the events are held back.
+    held = (late.length === 0 && isSelected(changes) ? changes : []).map((change) => ({
+      ...change,
+      previous: change.previous === null ? null : asPrevious(change.previous.read()),
+    }));
     return held.length > 0 ? [] : [...changes, ...late];
   };
 }

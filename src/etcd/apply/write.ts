@@ -47,9 +47,10 @@ export function runPut({ store, leases, meter }: WriteState, request: PutRequest
     if (request.ignoreLease) lease = kept?.lease ?? lease;
   }
   const previous = store.put(request.key, value, lease);
-  if (lease !== (previous?.lease ?? NO_LEASE)) leases.stage(keyName(request.key), lease);
-  meter.spend(1, previous?.value.length ?? 0);
-  return { header: makeHeader(store.writeRevision), prevKv: request.prevKv ? previous : null };
+  if (lease !== NO_LEASE || (previous !== null && leases.hasKeys)) leases.stage(keyName(request.key), lease);
+  // The previous version counts even if the response lacks it, because a watcher may ask for it.
+  meter.spend(1, previous?.bytes ?? 0);
+  return { header: makeHeader(store.writeRevision), prevKv: request.prevKv ? (previous?.read() ?? null) : null };
 }
 
 /**

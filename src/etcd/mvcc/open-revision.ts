@@ -4,7 +4,7 @@
  * revision from history.
  */
 import { compareBytes } from "../../base/bytes.ts";
-import type { StoredKeyValue, StoreEvent } from "../model.ts";
+import type { PreviousVersion, StoredKeyValue, StoreEvent } from "../model.ts";
 import { type KeyRange, keyName } from "./key.ts";
 import type { ReadLimit } from "./view.ts";
 
@@ -31,9 +31,9 @@ export class OpenRevision {
     return this.#span === null ? null : { from: keyName(this.#span.low), to: `${keyName(this.#span.high)}\0` };
   }
 
-  add(kind: StoreEvent["kind"], kv: StoredKeyValue, previous: StoredKeyValue | null): void {
+  add(kind: StoreEvent["kind"], kv: StoredKeyValue, previous: PreviousVersion | null): void {
     if (this.#span === null) {
-      if (previous !== null) this.#previousBytes += previous.key.length + previous.value.length;
+      if (previous !== null) this.#previousBytes += previous.bytes;
       if (this.changes < this.#limit.changes && this.#previousBytes <= this.#limit.bytes) {
         this.changes++;
         this.#events.push({ kind, kv, previous });

@@ -9,7 +9,7 @@ import { KeyValue } from "../../proto/gen/mvccpb.ts";
 import { Reader } from "../../proto/reader.ts";
 import { SHARED_MAX_BYTES } from "../../proto/writer.ts";
 import { type Bucket, type BucketReader, LOCATION_WORDS, type ValueCopier } from "../backend/backend.ts";
-import type { StoredKeyValue } from "../model.ts";
+import type { PreviousVersion, StoredKeyValue } from "../model.ts";
 import type { EncodedKeyValues } from "./encoded.ts";
 import type { KeyTable, Slot } from "./key-table.ts";
 import { isTombstoneKey, mainOf, putKeyForLookup, revisionKey, tombstoneKeyToCopy } from "./revision-key.ts";
@@ -124,6 +124,26 @@ export function readVersion(storage: BucketReader, { main, sub }: Version): Stor
   const bytes = storage.get(KEY_BUCKET, putKeyForLookup(main, sub));
   assert(bytes !== null, "the index and the values agree", { main, sub });
   return decodeVersion(bytes, main);
+}
+
+/** A stored put that is read at most once, and not at all if `cached` has it. */
+export class LazyVersion implements PreviousVersion {
+  readonly bytes: number;
+  readonly #storage: BucketReader;
+  readonly #version: Version;
+  #kv: StoredKeyValue | null;
+
+  constructor(storage: BucketReader, version: Version, maxBytes: number, cached: StoredKeyValue | null) {
+    this.bytes = cached === null ? maxBytes : cached.key.length + cached.value.length;
+    this.#storage = storage;
+    this.#version = version;
+    this.#kv = cached;
+  }
+
+  read(): StoredKeyValue {
+    this.#kv ??= readVersion(this.#storage, this.#version);
+    return this.#kv;
+  }
 }
 
 /** Decodes a stored put. The key and value of the result are views of `bytes`. */

@@ -14,9 +14,17 @@
 import { assert } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
 import { copyValues } from "../backend/copy-values.ts";
+import { bytesOf } from "../backend/sorted.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import { KNOBS, type Knobs } from "../knobs.ts";
-import { DECODED_WEIGHT, heldEventsOf, type SliceLimits, type StoredKeyValue, type StoreEvent } from "../model.ts";
+import {
+  DECODED_WEIGHT,
+  heldEventsOf,
+  type PreviousVersion,
+  type SliceLimits,
+  type StoredKeyValue,
+  type StoreEvent,
+} from "../model.ts";
 import { ChangeLog, type ChangeSource } from "./change-log.ts";
 import { Compaction, type StepLimits } from "./compaction.ts";
 import { EncodedKeyValues } from "./encoded.ts";
@@ -31,6 +39,7 @@ import {
   copyVersion,
   decodeVersion,
   KEY_BUCKET,
+  LazyVersion,
   NO_STORAGE,
   peekVersion,
   prefetchVersions,
@@ -361,17 +370,17 @@ export class MvccStore implements StoreView {
   }
 
   /** Writes one key in the open revision. Returns the previous version, or null if the key is new. */
-  put(key: Uint8Array, value: Uint8Array, lease: bigint): StoredKeyValue | null {
+  put(key: Uint8Array, value: Uint8Array, lease: bigint): PreviousVersion | null {
     assert(key.length > 0, "a key has at least one byte");
     this.#puts++;
     const main = this.#nextRevision();
     const sub = this.#open.changes;
     let slot = this.#loadedIndex().get(key);
-    let previous: StoredKeyValue | null = null;
+    let previous: PreviousVersion | null = null;
     if (slot === null) {
       slot = this.#index.add(key, { main, sub, created: main, version: 1 });
     } else {
-      if (this.#table.version(slot) > 0) previous = this.#load(slot, this.#table.newest(slot));
+      if (this.#table.version(slot) > 0) previous = this.#lazy(slot, this.#table.newest(slot));
       this.#table.put(slot, main, sub);
     }
     const { created, version } = this.#table.newest(slot);
@@ -409,9 +418,10 @@ export class MvccStore implements StoreView {
       }
       slice.scannedKeys++;
       if (table.version(slot) === 0) return true;
-      // Values are read only for the response and for events that are held.
-      const previous = prevKvs !== null || this.#open.holdsEvents ? this.#load(slot, table.newest(slot)) : null;
-      if (previous !== null && this.#open.holdsEvents) this.#delete(slot, previous);
+      // Values may be read only for the response and for events that are held.
+      const previous = prevKvs !== null || this.#open.holdsEvents ? this.#lazy(slot, table.newest(slot)) : null;
+      const kv = prevKvs === null ? undefined : previous?.read();
+      if (previous !== null && this.#open.holdsEvents) this.#delete(slot, kv?.key ?? table.key(slot), previous);
       else {
         if (lastUnheld === null) this.#open.cover(table.key(slot));
         lastUnheld = slot;
@@ -419,9 +429,9 @@ export class MvccStore implements StoreView {
       }
       slice.deleted++;
       slice.keys += previous === null ? 1 : DECODED_WEIGHT;
-      slice.bytes += table.keyLength(slot) + (previous?.value.length ?? 0);
-      if (previous !== null) prevKvs?.push(previous);
-      if (previous?.lease !== 0n) visitLeased?.(table.name(slot));
+      slice.bytes += previous?.bytes ?? table.keyLength(slot);
+      if (kv !== undefined) prevKvs?.push(kv);
+      if (kv?.lease !== 0n) visitLeased?.(table.name(slot));
       return true;
     });
     if (lastUnheld !== null) this.#open.cover(table.key(lastUnheld));
@@ -429,20 +439,24 @@ export class MvccStore implements StoreView {
     return slice;
   }
 
-  /** Deletes one live key in the open revision, as `deleteSlice` would, but without a search of the ordered index. */
+  /**
+   * Deletes one live key in the open revision, as `deleteSlice` would, but without a search of the ordered index.
+   * Converting and hashing its name takes about as long as decoding a key-value, so it has that weight in a slice.
+   */
   deleteKey(name: string): Omit<DeletedSlice, "deleted" | "next"> {
-    const key = Buffer.from(name, "latin1");
+    // The index has been compiled for plain arrays, and a `Buffer` would make V8 discard that code.
+    const key = bytesOf(name);
     const slot = this.#loadedIndex().get(key);
     assert(slot !== null && this.#table.version(slot) > 0, "a key that is deleted by its name is live");
     this.#deletes++;
     if (this.#open.holdsEvents) {
-      const previous = this.#load(slot, this.#table.newest(slot));
-      this.#delete(slot, previous);
-      return { keys: DECODED_WEIGHT, bytes: key.length + previous.value.length, scannedKeys: 1 };
+      const previous = this.#lazy(slot, this.#table.newest(slot));
+      this.#delete(slot, key, previous);
+      return { keys: DECODED_WEIGHT, bytes: previous.bytes, scannedKeys: 1 };
     }
     this.#open.cover(key);
     this.#deleteUnheld(slot);
-    return { keys: 1, bytes: key.length, scannedKeys: 1 };
+    return { keys: DECODED_WEIGHT, bytes: key.length, scannedKeys: 1 };
   }
 
   /** The recent cache may keep the key's last version: it is not asked again before a put has replaced that. */
@@ -455,14 +469,17 @@ export class MvccStore implements StoreView {
     writeTombstone(this.#storage, main, sub, this.#table, slot);
   }
 
-  #delete(slot: Slot, previous: StoredKeyValue): void {
+  #delete(slot: Slot, key: Uint8Array, newest: PreviousVersion): void {
     const main = this.#nextRevision();
-    const { key } = previous;
+    let previous: PreviousVersion | null = newest;
+    // Watchers see whole revisions, so a put earlier in this revision does not count as the previous value.
+    if (this.#table.main(slot) === main) {
+      const committed = this.#table.at(slot, this.#revision);
+      previous = committed === null ? null : this.#lazy(slot, committed);
+    }
     this.#writeTombstone(slot, main, this.#open.changes);
     this.#recent.forget(slot);
-    const kv = withoutValue(key, { main, created: 0, version: 0 });
-    // Watchers see whole revisions, so a put earlier in this revision does not count as the previous value.
-    this.#open.add("delete", kv, previous.modRevision === main ? this.get(key, this.#revision) : previous);
+    this.#open.add("delete", withoutValue(key, { main, created: 0, version: 0 }), previous);
   }
 
   /** Hides the open revision from `writeRevision` until `resume`, while other requests run. */
@@ -525,9 +542,15 @@ export class MvccStore implements StoreView {
   }
 
   #load(slot: Slot, version: KeyVersion): StoredKeyValue {
-    const main = this.#table.main(slot);
-    const recent = version.main === main ? this.#recent.get(slot, main) : null;
-    return recent ?? readVersion(this.#storage, version);
+    return this.#cached(slot, version) ?? readVersion(this.#storage, version);
+  }
+
+  #lazy(slot: Slot, version: KeyVersion): PreviousVersion {
+    return new LazyVersion(this.#storage, version, this.#table.sizeOf(slot), this.#cached(slot, version));
+  }
+
+  #cached(slot: Slot, { main }: KeyVersion): StoredKeyValue | null {
+    return main === this.#table.main(slot) ? this.#recent.get(slot, main) : null;
   }
 
   #eachLive(range: KeyRange, at: Revision, visit: (slot: Slot, version: KeyVersion) => void): void {

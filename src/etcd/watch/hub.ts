@@ -118,13 +118,13 @@ export class WatchHub {
   #publishEvents(events: readonly StoreEvent[], revision: Revision): void {
     assert(events.length > 0, "a revision has events");
     let bytes = 0;
-    for (const event of events) bytes += sizeOf(event.kv) + sizeOf(event.previous);
+    for (const { kv, previous } of events) bytes += sizeOf(kv) + (previous?.bytes ?? 0);
     if (this.#gatheredBytes + bytes > this.#knobs.gatheredBytes) this.flush();
     this.#published = revision;
     if (this.#counts.live === 0) return;
     this.#hasGathered = true;
     this.#gatheredBytes += bytes;
-    for (const event of events) this.#live.gather(new SharedChange(event.kv, () => event.previous));
+    for (const { kv, previous } of events) this.#live.gather(new SharedChange(kv, () => previous?.read() ?? null));
   }
 
   #publishLarge(keys: KeyRange, revision: Revision): void {

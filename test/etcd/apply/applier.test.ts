@@ -16,6 +16,7 @@ import type { StoreEvent } from "../../../src/etcd/model.ts";
 import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
 import { isLargeRevision, NEWEST } from "../../../src/etcd/mvcc/view.ts";
 import { V2Store } from "../../../src/etcd/v2/store.ts";
+import { asPrevious } from "../../../src/mutants/watches.ts";
 import {
   type DeleteRangeResponse,
   InternalRaftRequest,
@@ -199,7 +200,8 @@ function checkHistory(store: MvccStore, model: ReferenceApi): void {
   for (let revision = Math.max(2, model.compacted + 1); revision <= model.revision; revision++) {
     const changes = store.changesAt(revision as Revision);
     const events = changes.map((kv): StoreEvent => {
-      return { kind: kv.version === 0 ? "delete" : "put", kv, previous: store.previousOf(kv) };
+      const previous = store.previousOf(kv);
+      return { kind: kv.version === 0 ? "delete" : "put", kv, previous: previous && asPrevious(previous) };
     });
     assert.deepEqual(events.map(plainEvent), model.events[revision]);
   }
@@ -269,5 +271,5 @@ function plainKeyValue(kv: KeyValue): unknown {
 
 function plainEvent({ kind, kv, previous }: StoreEvent): ModelEvent {
   const event = { kind, key: text(kv.key), value: text(kv.value), mod: kv.modRevision };
-  return { ...event, previous: previous === null ? null : (plainKeyValue(previous) as ModelEvent["previous"]) };
+  return { ...event, previous: previous === null ? null : (plainKeyValue(previous.read()) as ModelEvent["previous"]) };
 }

@@ -52,6 +52,29 @@ test("a bulk write replaces cached versions without filling the cache", (context
   for (const key of keys) assert.deepEqual(store.get(bytes(key), NEWEST)?.value, bytes("new"));
 });
 
+test("a write reads the version that it replaces only on demand, and then once", (context) => {
+  const storage = new MemoryBuckets();
+  const store = new MvccStore(storage, { knobs: { ...KNOBS, cachedKeys: 1 } });
+  const keys = ["a", "b", "c", "d"];
+  store.put(bytes("cached"), bytes(""), 0n);
+  for (const key of keys) store.put(bytes(key), bytes(`old ${key}`), 7n);
+  store.commit();
+  const { mock } = context.mock.method(storage, "get");
+  store.put(bytes("a"), bytes("new"), 0n);
+  store.deleteRange({ from: "b", to: "c" });
+  store.deleteKey("c");
+  store.put(bytes("d"), bytes("new and longer"), 0n);
+  store.deleteKey("d");
+  const events = store.commit();
+  assert.equal(mock.callCount(), 0);
+  for (const { kv, previous } of events) {
+    const { key, value, lease } = previous?.read() ?? assert.fail();
+    assert.deepEqual([keyName(key), keyName(value), lease], [keyName(kv.key), `old ${keyName(kv.key)}`, 7n]);
+    assert.ok((previous?.bytes ?? 0) >= key.length + previous.read().value.length);
+  }
+  assert.deepEqual([events.length, mock.callCount()], [5, 5]);
+});
+
 test("a limit truncates the key-values, but not the count", () => {
   const store = storeOf("a", "b", "c");
   const { kvs, count } = store.range(ALL, { at: NEWEST, limit: 2 });
@@ -74,7 +97,7 @@ test("a change is readable at once, counts in writeRevision, and becomes a revis
   assert.deepEqual([store.revision, store.writeRevision, store.count(ALL, NEWEST)], [2, 3, 1]);
   const events = store.commit();
   assert.deepEqual(
-    events.map(({ kind, kv, previous }) => [kind, keyName(kv.key), kv.modRevision, previous?.version]),
+    events.map(({ kind, kv, previous }) => [kind, keyName(kv.key), kv.modRevision, previous?.read().version]),
     [
       ["put", "b", 3, undefined],
       ["delete", "a", 3, 1],

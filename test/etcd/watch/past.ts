@@ -6,6 +6,7 @@ import { partitionPoint } from "../../../src/base/partition-point.ts";
 import type { StoredKeyValue, StoreEvent } from "../../../src/etcd/model.ts";
 import type { ChangeSpan, PinnedHistory, RevisionReader, SpanLimit } from "../../../src/etcd/mvcc/view.ts";
 import type { WatchedStore } from "../../../src/etcd/watch/history.ts";
+import { asPrevious } from "../../../src/mutants/watches.ts";
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -39,7 +40,7 @@ export class Past implements WatchedStore {
       lease: 0n,
     };
     this.#held.set(key, kv);
-    this.#open.push({ kind: "put", kv, previous });
+    this.#open.push({ kind: "put", kv, previous: previous && asPrevious(previous) });
   }
 
   remove(key: string): void {
@@ -54,7 +55,7 @@ export class Past implements WatchedStore {
       version: 0,
       lease: 0n,
     };
-    this.#open.push({ kind: "delete", kv, previous });
+    this.#open.push({ kind: "delete", kv, previous: asPrevious(previous) });
   }
 
   /** Commits the open revision in the cluster, not yet in the member. Returns no events if nothing changed. */
@@ -125,7 +126,7 @@ export class Past implements WatchedStore {
 
   previousOf(change: StoredKeyValue, compacted: Revision = this.compactedRevision): StoredKeyValue | null {
     if (change.modRevision - 1 < compacted) return null;
-    return this.events.find(({ kv }) => kv === change)?.previous ?? null;
+    return this.events.find(({ kv }) => kv === change)?.previous?.read() ?? null;
   }
 
   #firstFrom(revision: number): number {

@@ -285,7 +285,7 @@ function checkWatcher({ past }: World, { stream, id, request, from, state, since
     const { previous } = due[i] as StoreEvent;
     const mayBeGone = !alwaysLive && past.compactedRevision >= (due[i] as StoreEvent).kv.modRevision;
     if (!request.prevKv) assert.equal(prevKv, null);
-    else if (prevKv !== null || !mayBeGone) assert.deepEqual(plain(prevKv), plain(previous));
+    else if (prevKv !== null || !mayBeGone) assert.deepEqual(plain(prevKv), plain(previous?.read() ?? null));
   }
 }
 
