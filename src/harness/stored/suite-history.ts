@@ -23,7 +23,7 @@ export const WHOLE_RUNS_MAX = 800;
 /** Only this much of the end of a history is read, which bounds the time: over 25 years of `suite nightly`. */
 const READ_MAX = { bytes: 512 * 2 ** 20, lines: 1_000_000 } as const;
 /** The reading also ends before it fills a small heap. V8 keeps up to 96 MiB of the heap's limit for new objects. */
-const HEAP_MAX_BYTES = 0.85 * Math.max(HEAP_BYTES - 96 * 2 ** 20, HEAP_BYTES / 3);
+const HEAP_MAX_BYTES = 0.8 * Math.max(HEAP_BYTES - 96 * 2 ** 20, HEAP_BYTES / 3);
 /** The heap that a whole suite run takes, as measured, for each byte of its line. */
 const HEAP_PER_BYTE = 1.4;
 const LINE_MAX_BYTES = 64 << 20;
@@ -80,6 +80,26 @@ export function incrementalReader(): SuiteHistoryReader {
   };
 }
 
+/** The last suite run with this id, for which no other line is parsed. The history must exist. */
+export function findSuiteRun(reportsDir: string, night: string): SuiteRun | undefined {
+  const file = openSync(requireConfined(reportsDir, SUITE_HISTORY_FILE), "r");
+  try {
+    for (const { bytes } of linesFromEnd(file, 0, fstatSync(file).size, LINE_MAX_BYTES)) {
+      const suiteRun = bytes?.includes(JSON.stringify(night)) ? suiteRunIn(bytes.toString(), SUITE_RUN) : null;
+      if (suiteRun?.night === night) return suiteRun;
+    }
+    return undefined;
+  } finally {
+    closeSync(file);
+  }
+}
+
+/** Null if the line is unreadable. */
+function suiteRunIn(line: string, format: z.ZodType<SuiteRun>): SuiteRun | null {
+  const stored = parseAppended(line, format);
+  return stored && standardSuiteRun(typedSuiteRun(stored));
+}
+
 function readOn(reportsDir: string, earlier: Reading): Reading {
   let file: number;
   try {
@@ -113,12 +133,11 @@ function withLinesUpTo(size: number, file: number, earlier: Reading): Reading {
     }
     const line = bytes?.toString() ?? "";
     if (bytes !== null && line.trim() === "") continue;
-    const stored = parseAppended(line, formatAt(lines));
-    if (stored === null) {
+    const suiteRun = suiteRunIn(line, formatAt(lines));
+    if (suiteRun === null) {
       unreadableFromEnd.push(fromEnd);
       continue;
     }
-    const suiteRun = standardSuiteRun(typedSuiteRun(stored));
     const isWhole = newestFirst.length < WHOLE_RUNS_MAX;
     newestFirst.push(isWhole ? suiteRun : abridger.abridge(suiteRun));
     heapBytes += isWhole ? HEAP_PER_BYTE * line.length : abridgedBytes(suiteRun);

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
+import { refuseForeignFiles } from "../../../src/harness/stored/reports-folder.ts";
 import {
   appendSuiteRun,
   incrementalReader,
@@ -126,4 +127,13 @@ test("the lines before the last million are ignored, and a warning says so", (t)
   const history = readSuiteHistory(reports);
   assert.deepEqual(history, { suiteRuns: [suiteRunOf("new")], unreadableLines: [1_000_000], ignoredLines: 2 });
   assert.match(omissionTexts(history).join("\n"), /: 1000000\.\nIgnored history.jsonl up to line 2, because /);
+});
+
+test("a history that is too long for a string is still recognized, appended to and read", (t) => {
+  const [reports, file] = reportsWith(t, `${lineOf("old")}\n`);
+  // The added bytes are a hole, which takes no disk space.
+  truncateSync(file, 2 ** 29 + 1000);
+  refuseForeignFiles(reports);
+  appendSuiteRun(reports, suiteRunOf("new"));
+  assert.deepEqual(readSuiteHistory(reports), { suiteRuns: [suiteRunOf("new")], unreadableLines: [], ignoredLines: 2 });
 });

@@ -11,7 +11,7 @@ import type { SuiteRun } from "../../model/suite-run.ts";
 import { redact } from "../../secrets/known.ts";
 import { type ConfinedPath, filesIn, findConfined } from "../../stored/confined-path.ts";
 import { DASHBOARD_FILE } from "../../stored/reports-folder.ts";
-import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../stored/suite-history.ts";
+import { findSuiteRun, SUITE_HISTORY_FILE } from "../../stored/suite-history.ts";
 import { html } from "../document/html.ts";
 import { suiteRunId } from "./links.ts";
 import { labelledTimeOf } from "./text.ts";
@@ -59,8 +59,8 @@ export function relinkPage(path: string): void {
   const page = resolve(path);
   for (let depth = 1, folder = dirname(page); depth <= DEPTH_MAX; depth++, folder = dirname(folder)) {
     if ([DASHBOARD_FILE, SUITE_HISTORY_FILE].some((name) => findConfined(folder, name, "file") === null)) continue;
-    const [night] = relative(folder, page).split(sep);
-    const suiteRun = readSuiteHistory(folder).suiteRuns.findLast((one) => one.night === night);
+    const [night = ""] = relative(folder, page).split(sep);
+    const suiteRun = findSuiteRun(folder, night);
     if (suiteRun !== undefined) linkPage(folder, redact(suiteRun), page);
   }
 }

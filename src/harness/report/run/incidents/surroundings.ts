@@ -63,6 +63,8 @@ export async function readSurroundings(
     return false;
   };
   const isWanted: LineFilter = (line, parse) => {
+    // Parsing a line that was cut short reports the damage.
+    if (!line.endsWith("}")) return true;
     const operation = OPERATION_LINE.exec(line);
     if (operation !== null)
       return defer("operation", operation[1] as string, Number(operation[2]), Number(operation[3]), parse);
