@@ -44,7 +44,8 @@ export interface ClientTls {
 }
 
 /** Only `endpoints` is required. With `tls`, an endpoint without a scheme uses https. */
-export type ClientOptions = Pick<PureOptions, "endpoints"> & Partial<PureOptions> & { readonly tls?: ClientTls };
+export type ClientOptions = Pick<PureOptions, "endpoints"> &
+  Partial<PureOptions> & { readonly tls?: ClientTls | undefined };
 
 /** An etcd client for applications. It connects on first use; call `close` when done. */
 export class Etcd extends PureEtcd {

@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
+import { HEALTHY, OPEN_LOOP } from "../harness/model/metric.ts";
 import {
   MEMBERS_MAX,
   PLAN_DESCRIPTION_MAX,
@@ -24,7 +25,7 @@ import {
   usesInstruments,
 } from "../harness/run/launch/extra-targets.ts";
 import { refuseImpossible } from "../harness/run/launch/possible.ts";
-import { clusterPlanText } from "../harness/run/managed-cluster.ts";
+import { clusterPlanText, HELD_PHASE } from "../harness/run/managed-cluster.ts";
 import { type LoadedPlan, loadPlanText } from "../harness/run/plan-file.ts";
 import { holdCluster } from "./hold.ts";
 import {
@@ -76,6 +77,8 @@ export interface LaunchOptions<Topology = TopologyRequest, Faults = readonly Fau
   readonly signal?: AbortSignal | undefined;
 }
 
+const SCHEDULE_KEYS = ["at", "after", "every", "until"];
+
 const LAUNCH_FIELDS: z.ZodRawShape = {
   ...CLUSTER_FIELDS,
   ...OUTPUT_FIELDS,
@@ -124,6 +127,7 @@ export async function launchCluster(options: LaunchOptions = {}): Promise<TestCl
   });
   let injections = 0;
   const plan = async (fault: object): Promise<PlannedFault> => {
+    refuseUnusable(fault);
     const extended = await planWith("inject", [...prepared, fault]);
     const planned = extended.plan.faults.at(-1) as PlannedFault;
     const { kind } = planned.fault;
@@ -139,6 +143,16 @@ export async function launchCluster(options: LaunchOptions = {}): Promise<TestCl
   };
   const { electionTimeoutMs } = launchedSettings(launched.plan, registry);
   return testCluster({ held, plan, clients, electionTimeoutMs });
+}
+
+/** Throws `PlanError` for a key that would be ignored, and for a name that would hide another interval. */
+function refuseUnusable(fault: object): void {
+  const { name, ...keys } = Object(fault);
+  const key = SCHEDULE_KEYS.find((one) => typeof keys[one] === "string");
+  if (key !== undefined)
+    throw new PlanError(`inject: ${key}: a test's fault has no schedule; it begins now, and stays until it is healed`);
+  if ([HELD_PHASE, HEALTHY, OPEN_LOOP].includes(name))
+    throw new PlanError(`inject: name: "${name}" is the name of another interval`);
 }
 
 /** A plan's name is short and safe in a path, so its description has the text in full. */

@@ -21,6 +21,10 @@ export type HasPlugins<Keys> = "plugins" extends Keys ? true : false;
 
 export type CheckedFault<Fault, WithPlugins> = Checked<Fault, FaultOf<WithPlugins>>;
 export type CheckedFaults<Faults, WithPlugins> = Checked<Faults, readonly FaultOf<WithPlugins>[]>;
+export type CheckedMember<Member> = Checked<
+  Member,
+  Extract<ValueAt<NonNullable<FaultInput["partition"]>, "isolate">, string>
+>;
 /** A `TopologyRequest` has every key, but as an optional one. */
 export type CheckedTopology<Topology> = Checked<
   Topology,

@@ -11,7 +11,7 @@ import { PlanError } from "../harness/plan/error.ts";
 import { RunError } from "../harness/run/error.ts";
 import type { HeldCluster } from "./hold.ts";
 import { provenLeader } from "./leader.ts";
-import type { CheckedFault } from "./plan-types.ts";
+import type { CheckedFault, CheckedMember } from "./plan-types.ts";
 import { type RunResult, runResultOf } from "./run.ts";
 import { type EventTimes, endedTest, ownEvent, type TestResult } from "./test-events.ts";
 
@@ -19,7 +19,7 @@ import { type EventTimes, endedTest, ownEvent, type TestResult } from "./test-ev
 export interface TestClient {
   readonly name: string;
   /** A URL for each initial member, which only this client should use. The report measures the calls to them. */
-  readonly endpoints: readonly string[];
+  readonly endpoints: string[];
   /** The names of the members to which the client has an open connection now, sorted. */
   connectedTo(): readonly string[];
   /** The names of the members that have confirmed a watch of the client which is still open, sorted. */
@@ -53,7 +53,7 @@ export interface TestCluster<WithPlugins extends boolean = false> extends AsyncD
   /** The current members: n1, n2, … */
   readonly members: readonly TestMember[];
   /** The client URLs of all current members. */
-  readonly endpoints: readonly string[];
+  readonly endpoints: string[];
   /** With `clientTls`: the PEM texts to connect with, as `new Etcd({ endpoints, tls })` takes them. */
   readonly tls?: { readonly ca: string; readonly cert?: string; readonly key?: string };
   /** The same as paths, for other programs. `stop` removes the files. */
@@ -75,7 +75,7 @@ export interface TestCluster<WithPlugins extends boolean = false> extends AsyncD
    */
   inject<const Fault>(fault: CheckedFault<Fault, WithPlugins>): Promise<FaultHandle>;
   /** Cuts "leader", "follower" or a named member off from its peers. Its clients still reach it. */
-  partition(member: string): Promise<FaultHandle>;
+  partition<const Member extends string>(member: CheckedMember<Member>): Promise<FaultHandle>;
   /** Compacts the history up to the current revision, once. Rejects with `RunError` if that fails. */
   compact(): Promise<void>;
   /** Adds an event of the test to the report's timeline. Throws `PlanError` for an invalid text or time. */
@@ -137,7 +137,7 @@ export function testCluster(launched: Launched): TestCluster {
       held.record(ownEvent(text, times, { runNs: held.session.journal.nowNs(), wallMs: Date.now() }));
     },
     async recordTest(result) {
-      held.record(endedTest(result, held.session.journal.nowNs()));
+      recordTest(held, result);
       if (held.released.aborted) await held.stop();
     },
     async stop() {
@@ -158,6 +158,18 @@ export function testCluster(launched: Launched): TestCluster {
   return self;
 }
 
+/** `node:test` counts a failed subtest or a later hook only after this hook, once it has aborted the test's signal. */
+function recordTest({ record, session: { journal } }: HeldCluster, result: TestResult): void {
+  const ended = endedTest(result, journal.nowNs());
+  record(ended);
+  if (ended.error !== undefined) return;
+  const recordLateFailure = (): void => {
+    const final = endedTest(result, journal.nowNs());
+    if (final.error !== undefined) record(final);
+  };
+  result.signal?.addEventListener("abort", () => setImmediate(recordLateFailure), { once: true });
+}
+
 function tlsOf({ keys }: HeldCluster["session"]["cluster"]): Pick<TestCluster, "tls" | "tlsFiles"> {
   const tlsFiles = keys?.clientFiles();
   return keys?.tls === undefined || tlsFiles === undefined ? {} : { tls: { ...keys.tls }, tlsFiles };
@@ -168,7 +180,7 @@ function testClient(name: string, index: number, { session: { apps } }: HeldClus
   const traffic = apps.clusterOf(CLIENT).trafficOf(name);
   return {
     name,
-    endpoints: apps.endpointsOf(name),
+    endpoints: [...apps.endpointsOf(name)],
     connectedTo: () => [...traffic.connectedMembers].sort(),
     watchingOn: () => [...traffic.watchedMembers].sort(),
     partition: () => faults.inject({ partition: { app: CLIENT, isolate: `n${index + 1}` } }),

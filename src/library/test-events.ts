@@ -16,12 +16,18 @@ export interface EventTimes {
   readonly until?: Date | number | undefined;
 }
 
-/** How a test has ended. The context of `node:test` has this shape. */
-export interface TestResult {
+/** How a test has ended. The contexts of `node:test` have this shape. */
+export type TestResult = {
   readonly name: string;
-  /** What the test threw, or the runner's error for its timeout. Null, undefined or an empty list if it has passed. */
-  readonly error: unknown;
-}
+  /** Aborts when the runner has finished the test. A failure that the result has only by then is recorded too. */
+  readonly signal?: AbortSignal | undefined;
+} & (
+  | {
+      /** What the test threw, or the runner's error for its timeout. Null, undefined or `[]` if it has passed. */
+      readonly error: unknown;
+    }
+  | { readonly passed: boolean }
+);
 
 /** A moment on the run's clock, and the same on the wall clock. */
 export interface Now {
@@ -31,7 +37,7 @@ export interface Now {
 
 const TEXT_MAX = 1000;
 const MESSAGE_MAX = 4000;
-const CAUSES_MAX = 5;
+const DEPTH_MAX = 5;
 const FRAMES_MAX = 10;
 /** `Date.now()` and the times of other clocks on this host differ by rounding and small corrections. */
 const CLOCK_SLACK_MS = 1000;
@@ -61,14 +67,29 @@ export function ownEvent(text: string, times: EventTimes, { runNs, wallMs }: Now
 
 /** Throws `PlanError`. */
 export function endedTest(result: TestResult, atNs: number): EndedTest {
+  const { name, error, passed } = Object(result);
   // A runner's own object, such as vitest's task, has a name but keeps its errors elsewhere, and would seem to pass.
-  if (typeof result?.name !== "string" || !("error" in result))
+  if (typeof name !== "string" || !("error" in result || typeof passed === "boolean"))
     throw new PlanError("recordTest: expected { name, error }, with an undefined error if the test has passed");
-  const event = { atNs, kind: "test-ended", test: plain(result.name, TEXT_MAX) } as const;
-  const errors = [result.error].flat().filter((error) => error !== undefined && error !== null);
-  if (errors.length === 0) return event;
-  const message = plain(errors.map(messageOf).join("\n"), MESSAGE_MAX);
-  return { ...event, error: { message, stack: ownFrames(errors[0]).map((frame) => plain(frame, TEXT_MAX)) } };
+  const event = { atNs, kind: "test-ended", test: plain(name, TEXT_MAX) } as const;
+  const errors = [error].flat().flatMap((one) => unwrapped(one, DEPTH_MAX));
+  if (errors.length === 0 && passed !== false) return event;
+  const message = plain(errors.map(messageOf).join("\n") || "the runner gave no error", MESSAGE_MAX);
+  const frames = errors.map(ownFrames).find(({ length }) => length > 0) ?? [];
+  return { ...event, error: { message, stack: frames.slice(0, FRAMES_MAX).map((frame) => plain(frame, TEXT_MAX)) } };
+}
+
+/**
+ * The error and its causes, the test's own first. `await using` wraps it in a `SuppressedError` if a disposal fails
+ * too, and `node:test` in an error with the same message.
+ */
+function unwrapped(error: unknown, depth: number): readonly unknown[] {
+  if (error === undefined || error === null) return [];
+  if (depth === 0) return [error];
+  const { cause, suppressed, error: ofDisposal } = Object(error);
+  if (suppressed !== undefined) return [suppressed, ofDisposal].flatMap((one) => unwrapped(one, depth - 1));
+  const causes = unwrapped(cause, depth - 1);
+  return causes.length > 0 && messageOf(cause) === messageOf(error) ? causes : [error, ...causes];
 }
 
 /** vitest passes plain objects in place of errors. */
@@ -78,14 +99,12 @@ function messageOf(error: unknown): string {
   return typeof error === "string" ? error : inspect(error);
 }
 
-/** The frames in the user's own code. `node:test` wraps the test's error, whose stack is then that of the cause. */
-function ownFrames(error: unknown, depth = 0): readonly string[] {
-  const { stack, cause } = Object(error);
-  const frames = (typeof stack === "string" ? stack.split("\n") : [])
+/** The frames in the user's own code. */
+function ownFrames(error: unknown): readonly string[] {
+  const { stack } = Object(error);
+  return (typeof stack === "string" ? stack.split("\n") : [])
     .map((line) => line.trim())
     .filter((line) => /^at .*:\d+\)?$/.test(line) && !/\bnode:|\/node_modules\//.test(line));
-  if (frames.length > 0 || cause === undefined || depth === CAUSES_MAX) return frames.slice(0, FRAMES_MAX);
-  return ownFrames(cause, depth + 1);
 }
 
 /** Assertion libraries colour their messages. */

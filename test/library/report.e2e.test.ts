@@ -1,5 +1,7 @@
 /** What a test learns from its cluster, and what the cluster's report learns from the test. */
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -157,4 +159,38 @@ test("an aborted launch rejects with the signal's reason, and leaves no process"
     await rejected;
     assert.deepEqual([...started, ...processes()].filter(isRunning), []);
   }
+});
+
+test("a threshold on a fault is not met while the time that it shared with another has no limit", async (t) => {
+  const thresholds = ["slow.call-errors < 50%", "slow.call-timeouts < 50%", "slow+more.call-timeouts < 50%"];
+  const cluster = await launch(t, { thresholds: thresholds.map((text) => `client.${text}`) });
+  await using etcd = new Etcd({ endpoints: cluster.clients[0].endpoints, timeoutMs: 60_000 });
+  await etcd.put("k", "v");
+  await assert.rejects(cluster.inject({ name: "healthy", pause: { member: "n1" } }), /name of another interval/);
+  await assert.rejects(cluster.inject({ pause: { member: "n1" }, at: "2s" }), /^PlanError: inject: at: .*no schedule/);
+  await cluster.inject({ name: "slow", latency: { app: "client", member: "n1", delay: "1ms" } });
+  await etcd.put("k", "v");
+  await cluster.inject({ name: "more", latency: { between: "clients", delay: "1ms" } });
+  await etcd.put("k", "v");
+  const { verdict } = await cluster.report();
+  assert.deepEqual(
+    verdict.thresholds.map((result) => result.reason ?? result.verdict),
+    ["another fault overlapped slow, and no threshold limits client.slow+more.call-errors", "met", "met"],
+  );
+});
+
+test("a subtest's failure, which node:test counts only after the hooks, fails the report", async (t) => {
+  const out = temporaryDirectory(t);
+  const program = `import { test } from "node:test";
+    import { launchCluster } from ${JSON.stringify(new URL("../../src/index.js", import.meta.url).href)};
+    test("outer", async (t) => {
+      const cluster = await launchCluster({ out: ${JSON.stringify(out)}, members: 1, report: true });
+      t.after(() => cluster.recordTest(t).finally(cluster.stop));
+      await t.test("inner", () => { throw new Error("wrong"); });
+    });`;
+  const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
+  const child = spawn(process.execPath, ["--input-type=module", "-e", program], { env, stdio: "ignore" });
+  assert.deepEqual(await once(child, "exit"), [1, null]);
+  const folder = join(out, readdirSync(out)[0]);
+  assert.match(pageOf({ folder }), /<title>FAIL.*1 subtest failed/s);
 });

@@ -29,6 +29,8 @@ test("a time from another clock, in the future or out of order is refused by its
 
 test("only the absence of an error is a pass, and an object without that field is refused", () => {
   for (const error of [null, undefined, []]) assert.equal(endedTest({ name: "t", error }, 1).error, undefined);
+  assert.equal(endedTest({ name: "t", passed: true }, 1).error, undefined);
+  assert.equal(endedTest({ name: "t", passed: false }, 1).error.message, "the runner gave no error");
   const messages = ["text", 0, false, { code: 7 }, [new Error("a"), { message: "b" }]].map(
     (error) => endedTest({ name: "t", error }, 1).error?.message,
   );
@@ -46,6 +48,11 @@ test("the stack has the user's frames, also if the runner has wrapped the error"
   const cause = { message: "m", stack: ["Error: m", ...frames].join("\n    ") };
   const wrapper = { message: "m", stack: "Error: m\n    at Test.run (node:internal/test_runner/test:1:2)", cause };
   for (const error of [cause, wrapper]) assert.deepEqual(endedTest({ name: "t", error }, 1).error.stack, [frames[1]]);
+  const disposal = new SuppressedError(new Error("of stop", { cause: "its cause" }), cause, "suppressed");
+  assert.deepEqual(endedTest({ name: "t", error: { message: "suppressed", cause: disposal } }, 1).error, {
+    message: "m\nof stop\nits cause",
+    stack: [frames[1]],
+  });
   wrapper.cause = wrapper;
   assert.deepEqual(endedTest({ name: "t", error: wrapper }, 1).error.stack, []);
 });

@@ -22,6 +22,7 @@ export const VALID: Readonly<Record<string, string>> = {
     cluster.inject({ ring: {}, duration: \`\${text}s\` });`,
   "strings from variables": `
     cluster.inject({ pause: { member: await cluster.leader() }, duration: text });
+    for (const member of [await cluster.leader(), "follower"]) cluster.partition(member);
     cluster.inject({ partition: { isolate: [text, "n2"], as: "drop" } });
     cluster.inject({ partition: { isolate: cluster.members.map(({ name }) => name) } });
     cluster.inject({ kill: { member: \`n\${count}\` } });
@@ -157,6 +158,7 @@ const withPlugin = (fault: string): string => `(await launchCluster({ plugins: [
 
 export const MISTAKES: Readonly<Record<string, readonly Mistake[]>> = {
   "a misspelt fault": [
+    [`cluster.partition(«"leadr")`, /"leadr".*"leader"/],
     [`cluster.inject({ «partiton: { isolate: "leader" } })`, /'partiton'.*Did you mean to write 'partition'/],
     [`cluster.inject({ «"cut-client": { member: text } })`, /"cut-client".* does not exist in type 'FaultInput/],
     [`(await launchCluster({ members: 3 })).inject({ «puase: {} })`, /'puase'/],

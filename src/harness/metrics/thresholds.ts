@@ -80,14 +80,6 @@ function withOwnInterval(text: string, known: KnownMetrics, { phases: [phase] }:
   return new Map([...known, ...own]);
 }
 
-/** Says of a threshold without a value if the test has injected no fault that gives its interval that name. */
-export function withMissingInterval(result: ThresholdResult, { stretches = [] }: Samples): ThresholdResult {
-  const { where = "" } = splitMetricName(result.figure) ?? {};
-  const names = [...stretches.map(({ name }) => name), HEALTHY, WHOLE_RUN];
-  if (result.value !== null || [...names, OPEN_LOOP].includes(where)) return result;
-  return { ...result, reason: `the test had no interval ${where}, only ${listText(names)}` };
-}
-
 /** Parses a threshold such as `put.steady.p99 < 50ms`. Returns an error message if it is invalid. */
 export function parseThreshold(text: string, known: KnownMetrics): Threshold | string {
   return parseWith(text, known, unknownMetricText);
@@ -187,7 +179,7 @@ function hasFaults(interval: string, faults: readonly string[]): boolean {
   return faults.every((fault) => interval.split("+").some((own) => own === fault || own.startsWith(`${fault}-`)));
 }
 
-function listText(names: readonly string[]): string {
+export function listText(names: readonly string[]): string {
   const distinct = [...new Set(names)];
   const more = distinct.length > LISTED_MAX ? ` and ${distinct.length - LISTED_MAX} more` : "";
   return distinct.slice(0, LISTED_MAX).join(", ") + more;

@@ -40,11 +40,14 @@ interface ManagedClusterOptions extends Omit<PlanRuntimeOptions, "target" | "sig
   readonly onLogEvent?: ((event: RunEvent) => void) | undefined;
 }
 
+/** The only phase of a cluster that has no plan file. */
+export const HELD_PHASE = "up";
+
 /** Builds the plan for a cluster that has no plan file. `settings` and `faults` use the plan file syntax. */
 export function clusterPlanText(settings: object, faults: readonly object[] = []): string {
   // Only a plan with applications may have a phase without load.
   const load = "apps" in settings ? {} : { open: { ratePerSecond: 1 }, mix: { put: 1 } };
-  const phase = { name: "up", duration: "24h", ...load };
+  const phase = { name: HELD_PHASE, duration: "24h", ...load };
   const inPhase = faults.map((fault) => ({ duration: "10s", ...fault, phase: phase.name }));
   return JSON.stringify({ name: "up", ...settings, phases: [phase], faults: inPhase });
 }

@@ -4,7 +4,8 @@ import { RECOVERY_ELECTIONS } from "../../checks/liveness/liveness.ts";
 import { amendVerdict } from "../../checks/verdict.ts";
 import { measuredIntervals } from "../../metrics/intervals.ts";
 import { metricsOf } from "../../metrics/metrics.ts";
-import { evaluateRunThresholds, readThresholds, withMissingInterval } from "../../metrics/thresholds.ts";
+import { inTestIntervals } from "../../metrics/test-intervals.ts";
+import { evaluateRunThresholds, readThresholds } from "../../metrics/thresholds.ts";
 import { type RunEvent, wasCutShort } from "../../model/events.ts";
 import { formatCount, formatDuration, formatShare, plural } from "../../model/format.ts";
 import { ABOUT_RUN, about, type Evidence } from "../../model/outcome.ts";
@@ -44,7 +45,7 @@ export function withMetrics(checked: Verdict, run: MeasuredRun, measured: Sample
   const { plan, events, samples } = run;
   const intervals = measuredIntervals(plan.phases, events, samples.durationNs);
   let results = evaluateRunThresholds(readThresholds(plan).thresholds, measured, checked);
-  if (plan.isOfTest) results = results.map((result) => withMissingInterval(result, measured));
+  if (plan.isOfTest) results = inTestIntervals(results, measured);
   // A crashed load worker cuts the phases short, as an interrupt does.
   const mayBeCutShort = wasCutShort(events) || events.some(({ kind }) => kind === "harness-broke");
   if (run.isUnfinished) results = beforeEnd(results, intervals, events, samples.durationNs);
