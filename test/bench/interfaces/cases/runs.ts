@@ -32,6 +32,14 @@ function withApplication(place: Place, lines: number, length: number): Call {
   return run(place, loadPlan(place, 50, { apps, checks: ["linearizable"] }), 50 * LOAD_SECONDS, "--trust");
 }
 
+/** What else grows in a plan, beside a light load. */
+const GROWING: readonly (readonly [variant: string, small: Case["small"], more: (size: number) => object])[] = [
+  ["a preload", [10_000, "keys"], (count) => ({ keys: { count, preload: true } })],
+  ["watchers", [200, "watchers"], (watchersPerMember) => ({ clients: { watchersPerMember } })],
+  ["leases", [200, "leases"], (count) => ({ leases: { count, ttl: "30s", keepAliveEvery: "1s", abandon: false } })],
+  ["the workload api", [200, "steps/s"], (ratePerSecond) => ({ api: { ratePerSecond, clients: 20 } })],
+];
+
 export const RUN_CASES: readonly Case[] = [
   ...Object.entries({
     "a load": {},
@@ -43,17 +51,11 @@ export const RUN_CASES: readonly Case[] = [
     least: 20,
     prepare: (place, rate) => run(place, loadPlan(place, rate, more), rate * LOAD_SECONDS),
   })),
-  {
-    name: "faultline run: a preload",
-    small: [10_000, "keys"],
-    prepare: (place, count) => run(place, loadPlan(place, 50, { keys: { count, preload: true } }), 50 * LOAD_SECONDS),
-  },
-  {
-    name: "faultline run: watchers",
-    small: [200, "watchers"],
-    prepare: (place, watchersPerMember) =>
-      run(place, loadPlan(place, 100, { clients: { watchersPerMember } }), 100 * LOAD_SECONDS),
-  },
+  ...GROWING.map(([variant, small, more]) => ({
+    name: `faultline run: ${variant}`,
+    small,
+    prepare: (place, size) => run(place, loadPlan(place, 100, more(size)), 100 * LOAD_SECONDS),
+  })),
   {
     name: "faultline run: a long line of an application",
     small: [8000, "characters"],
