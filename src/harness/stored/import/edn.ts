@@ -26,10 +26,15 @@ type Open = { readonly line: number } & (
 
 const DEPTH_MAX = 100;
 const DISCARD = "#_";
-/** Whitespace, a comment, an opening or closing token, or an atom. Every character starts one of them. */
-const TOKEN = /[\s,]+|;.*|#[{_]|#?"|[[\](){}]|\\?.[^\s,;"[\](){}]*/sy;
-const JSON_TOKEN = /[\s,:]+|["[\]{}]|[^\s,:"[\]{}]+/y;
+/** Whitespace or a comment. */
+const BLANK = /[\s,]+|;.*/sy;
+const JSON_BLANK = /[\s,:]+/y;
+/** An opening or closing token, or an atom. Every character that is not blank starts one of them. */
+const TOKEN = /#[{_]|#?"|[[\](){}]|\\?.[^\s,;"[\](){}]*/sy;
+const JSON_TOKEN = /["[\]{}]|[^\s,:"[\]{}]+/y;
 const JSON_ATOM = /^(?:null|true|false|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?)$/;
+/** A whole string that is its own canonical text, because it has printable ASCII alone, and no escape. */
+const PLAIN_STRING = /"[ !#-[\]-~]*"/y;
 const STRING_STOP = /["\\]/g;
 const OPENERS: ReadonlyMap<string, readonly [EdnCollection["kind"], closer: string]> = new Map([
   ["[", ["vector", "]"]],
@@ -94,23 +99,24 @@ export class EdnReader implements LineParser {
       throw new ImportError(`${this.#notation} form is larger than 16 MiB`, form?.line);
   }
 
+  /** A history has millions of tokens, so their first characters tell them apart, and no match is allocated. */
   #token(text: string, at: number, line: number): number {
-    const pattern = this.#notation === "JSON" ? JSON_TOKEN : TOKEN;
-    pattern.lastIndex = at;
-    const [token] = pattern.exec(text) as RegExpExecArray;
-    const opener = OPENERS.get(token);
-    if (opener !== undefined) this.#begin(opener[0], opener[1], line);
+    const isJson = this.#notation === "JSON";
+    const blankEnd = endOfMatch(isJson ? JSON_BLANK : BLANK, text, at);
+    if (blankEnd > at) return blankEnd;
+    const first = text[at];
+    const plainEnd = first === '"' ? endOfMatch(PLAIN_STRING, text, at) : at;
+    const end = plainEnd > at ? plainEnd : endOfMatch(isJson ? JSON_TOKEN : TOKEN, text, at);
+    const token = text.slice(at, end);
+    const opener = token.length <= 2 ? OPENERS.get(token) : undefined;
+    if (plainEnd > at) this.#complete(token, line);
+    else if (opener !== undefined) this.#begin(opener[0], opener[1], line);
     else if (token === "]" || token === ")" || token === "}") this.#close(token);
     else if (token === '"' || token === '#"') this.#string = { raw: "", line };
-    else if (this.#notation === "JSON") this.#jsonAtom(token, line);
-    else if (/^#[^#']/.test(token)) this.#push({ prefix: token, line });
-    else if (!/^[\s,;]/.test(token)) this.#complete(canonicalAtom(token), line);
-    return at + token.length;
-  }
-
-  #jsonAtom(token: string, line: number): void {
-    if (JSON_ATOM.test(token)) this.#complete(token === "null" ? "nil" : canonicalAtom(token), line);
-    else if (!/^[\s,:]/.test(token)) throw new ImportError(`invalid JSON: unexpected ${excerpt(token)}`);
+    else if (isJson) this.#complete(jsonAtom(token), line);
+    else if (first === "#" && /^#[^#']/.test(token)) this.#push({ prefix: token, line });
+    else this.#complete(canonicalAtom(token), line);
+    return end;
   }
 
   #stringPart(string: { raw: string; readonly line: number }, text: string, at: number): number {
@@ -195,9 +201,20 @@ export function showEdn(form: Edn): string {
   return excerpt(form.kind === "vector" ? `[${items}]` : `${form.kind === "set" ? "#" : ""}{${items}}`);
 }
 
+/** The offset after the match of a sticky pattern at `at`, or `at` if there is none. */
+function endOfMatch(pattern: RegExp, text: string, at: number): number {
+  pattern.lastIndex = at;
+  return pattern.test(text) ? pattern.lastIndex : at;
+}
+
+function jsonAtom(token: string): string {
+  if (!JSON_ATOM.test(token)) throw new ImportError(`invalid JSON: unexpected ${excerpt(token)}`);
+  return token === "null" ? "nil" : canonicalAtom(token);
+}
+
 /** Gives equal integers the same text: `+1`, `1N` and `1`. */
 function canonicalAtom(token: string): string {
-  return /^[+-]?\d+N?$/.test(token) ? token.replace(/^\+|^-(?=0N?$)|N$/g, "") : token;
+  return /^(?:[+-]\d+N?|\d+N)$/.test(token) ? token.replace(/^\+|^-(?=0N?$)|N$/g, "") : token;
 }
 
 function unescaped(raw: string): string {

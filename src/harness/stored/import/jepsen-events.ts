@@ -78,7 +78,7 @@ function fieldsOf(form: Edn, line: number, notation: Notation): ReadonlyMap<Edn,
 
 /** JSON has no keywords, so converters write `:ok` as `"ok"` or `":ok"`. Any other form is returned unchanged. */
 function keywordOf(form: Edn): Edn {
-  return typeof form === "string" ? form.replace(/^":?(.*)"$/, ":$1") : form;
+  return typeof form === "string" && form[0] === '"' ? `:${form.slice(form[1] === ":" ? 2 : 1, -1)}` : form;
 }
 
 /** Parses the operation lines of a log, and skips all other lines. */
