@@ -2,6 +2,7 @@
 import type { RunEvent } from "../../model/events.ts";
 import { siteOf, type Topology } from "../../model/topology.ts";
 import { overlapNs, type Span } from "../intervals.ts";
+import { SpanIndex } from "../span-index.ts";
 
 export interface Leadership {
   /** The member that led for the longest time. Null if none was seen to lead. */
@@ -12,20 +13,23 @@ export interface Leadership {
   readonly changes: number;
 }
 
-/** A member counts as the leader until the next one is seen. */
+/** A member counts as the leader until the next one is seen. `spans` must be sorted by their starts. */
 export function leadershipIn(events: readonly RunEvent[], spans: readonly Span[], topology?: Topology): Leadership {
   const leaders = events
     .flatMap((event) => (event.kind === "leader" ? [event] : []))
     .filter(({ member }, i, all) => member !== all[i - 1]?.member);
   const ledNs = new Map<string, number>();
   let changes = 0;
-  for (const [i, { member, atNs }] of leaders.entries())
-    for (const span of spans) {
-      const sharedNs = overlapNs(span, { startNs: atNs, endNs: leaders[i + 1]?.atNs ?? Infinity });
+  const index = new SpanIndex(spans);
+  for (const [i, { member, atNs }] of leaders.entries()) {
+    const term = { startNs: atNs, endNs: leaders[i + 1]?.atNs ?? Infinity };
+    for (const span of index.near([term])) {
+      const sharedNs = overlapNs(span, term);
       if (sharedNs === 0) continue;
       ledNs.set(member, (ledNs.get(member) ?? 0) + sharedNs);
       if (i > 0 && atNs >= span.startNs) changes++;
     }
+  }
   const member = [...ledNs].sort((x, y) => y[1] - x[1])[0]?.[0] ?? null;
   return { member, site: member === null || topology === undefined ? null : siteOf(topology, member), changes };
 }

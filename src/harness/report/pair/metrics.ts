@@ -1,5 +1,6 @@
 /** The pair report's tables of metrics: the changes beyond the noise, and then all metrics. */
 
+import { getOrAdd } from "../../../base/get-or-add.ts";
 import { type Leadership, leadershipIn, unlikeLeadership } from "../../metrics/difference/leadership.ts";
 import { MEASURES, type MeasureName } from "../../metrics/measures.ts";
 import { metricsOf, withTimeouts } from "../../metrics/metrics.ts";
@@ -54,10 +55,12 @@ export function comparedRows(pair: RunPair): readonly ComparedRow[] {
     return new Map(metrics.map((metric) => [metric.name, metric]));
   });
   const rows = new Map<string, ComparedRow>();
+  const unlikeIn = new Map<string, string | null>();
   for (const name of new Set([...(a?.keys() ?? []), ...(b?.keys() ?? [])])) {
     const { what, place, where, measure } = splitMetricName(name) as MetricName;
     if (place !== undefined || !COLUMNS.includes(measure)) continue;
-    const row = rows.get(`${what}.${where}`) ?? { what, where, cells: new Map(), unlike: unlikeWork(pair, where) };
+    const unlike = getOrAdd(unlikeIn, where, () => unlikeWork(pair, where));
+    const row = rows.get(`${what}.${where}`) ?? { what, where, cells: new Map(), unlike };
     const [inA, inB] = [a?.get(name) ?? null, b?.get(name) ?? null];
     const difference = inA === null || inB === null ? null : differenceOf(pair, inA, inB);
     row.cells.set(measure, { both: [inA, inB], difference });

@@ -9,6 +9,7 @@ import { busyHost } from "../../metrics/indicative.ts";
 import { overlapNs } from "../../metrics/intervals.ts";
 import { isMeasuredAlike } from "../../metrics/method.ts";
 import { largest } from "../../metrics/server.ts";
+import { SpanIndex } from "../../metrics/span-index.ts";
 import { FLOORS, floorOf } from "../../metrics/trends/trends.ts";
 import { type Metric, type MetricName, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATION_CLASSES } from "../../model/operations.ts";
@@ -120,12 +121,12 @@ function logMarginOf([a, b]: RunPair, { what, where, measure }: MetricName): num
 type Batch = readonly TimeBucket[];
 
 function bucketsOf({ intervals, timeline }: PairedRun, where: string, what: string): Batch {
-  const spans = intervals.filter(({ name }) => where === WHOLE_RUN || name === where);
+  const spans = new SpanIndex(intervals.filter(({ name }) => where === WHOLE_RUN || name === where));
   const isClass = OPERATION_CLASSES.some((name) => name === what);
   return timeline.buckets.filter(
     (bucket) =>
       (!isClass || what in bucket.classes) &&
-      spans.some((span) => 2 * overlapNs(span, bucket) > bucket.endNs - bucket.startNs),
+      spans.near([bucket]).some((span) => 2 * overlapNs(span, bucket) > bucket.endNs - bucket.startNs),
   );
 }
 
