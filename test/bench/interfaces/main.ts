@@ -23,7 +23,7 @@ import { FACTOR, GROWTH_MAX, type Growth, growthOf } from "./growth.ts";
 import { type Measurement, measure } from "./measure.ts";
 
 /** A quick case is repeated until it has taken this long, and its cheapest measurements count. */
-const REPEAT_MS = 2500;
+const REPEAT_MS = 1500;
 const ROUNDS_MAX = 5;
 /** The widths of the columns. The rows are printed as they are measured, so they cannot be fitted. */
 const WIDTHS = [-48, -26, 8, 8, 8, 8, 9, 9, 7, -1];

@@ -171,11 +171,11 @@ export const RUN_CASES: readonly Case[] = [
   },
   {
     name: "faultline sim",
-    small: [2, "seeds"],
+    small: [1, "seeds"],
     least: null,
     prepare: (place, seeds) => ({
       args: ["--seeds", seeds, "--base", place.seed],
-      proof: new RegExp(`${seeds} seeds`),
+      proof: new RegExp(`${seeds} seed`),
     }),
   },
 ];

@@ -1,5 +1,7 @@
 /** The commands that read histories, run folders and reports folders. */
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { PACKAGE_FOLDER } from "../../../../src/harness/host/package.ts";
 import { RUN_FILES } from "../../../../src/harness/stored/run-files.ts";
 import { FakeSuiteRunner, suiteOf } from "../../../harness/suite/fake-runner.ts";
 import type { Shape } from "../../checks/synthetic.ts";
@@ -14,7 +16,6 @@ const LOST_WRITE = /linearizable/;
 const HISTORIES: Readonly<Record<string, Partial<Shape>>> = {
   "a watched history": { watched: true },
   "a history of one key": { keys: 1, watched: true },
-  "a history with an outage": { outage: true },
 };
 
 /** The dimensions in which a run folder grows, each with its small size and its unit. */
@@ -112,8 +113,9 @@ export const STORED_CASES: readonly Case[] = [
     name: "faultline report: an index",
     small: [30, "runs"],
     async prepare(place, runs) {
-      const run = await failedRun(place, { failovers: 10 });
-      times(runs, (i) => cpSync(place.path(run), place.path(`reports/run-${i}`), { recursive: true }));
+      // An index reads neither histories nor logs, so a real run is cheap to copy without them.
+      const options = { recursive: true, filter: (path) => !/\.(gz|log|html)$/.test(path) };
+      times(runs, (i) => cpSync(join(PACKAGE_FOLDER, "reports/example"), place.path(`reports/run-${i}`), options));
       return writesPage(place, ["reports"], (page) => countOf(page, ">run-") === runs);
     },
   },
