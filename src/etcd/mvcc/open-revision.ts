@@ -46,6 +46,11 @@ export class OpenRevision {
     this.cover(kv.key);
   }
 
+  /** Reads the previous versions of the held events. Each is read only once. */
+  readPrevious(): void {
+    for (const { previous } of this.#events) previous?.read();
+  }
+
   /** Returns the held events, and starts an empty revision. */
   close(): readonly StoreEvent[] {
     const events = this.#events;

@@ -482,8 +482,12 @@ export class MvccStore implements StoreView {
     this.#open.add("delete", withoutValue(key, { main, created: 0, version: 0 }), previous);
   }
 
-  /** Hides the open revision from `writeRevision` until `resume`, while other requests run. */
+  /**
+   * Hides the open revision from `writeRevision` until `resume`, while other requests run. The slice that ends here
+   * reads its previous versions, because watchers might otherwise ask for those of all slices in one turn.
+   */
   suspend(): void {
+    this.#open.readPrevious();
     this.#isSuspended = true;
   }
 

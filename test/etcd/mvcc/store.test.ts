@@ -75,6 +75,23 @@ test("a write reads the version that it replaces only on demand, and then once",
   assert.deepEqual([events.length, mock.callCount()], [5, 5]);
 });
 
+test("each slice of a write but the last reads its previous versions, so that publishing reads one slice at most", (context) => {
+  const storage = new MemoryBuckets();
+  const store = new MvccStore(storage, { knobs: { ...KNOBS, cachedKeys: 1 } });
+  for (const key of ["0", "a", "b", "c"]) store.put(bytes(key), bytes("old"), 0n);
+  store.commit();
+  const { mock } = context.mock.method(storage, "get");
+  const reads = ["a", "b"].map((key) => {
+    store.deleteKey(key);
+    store.suspend();
+    store.resume();
+    return mock.callCount();
+  });
+  store.deleteKey("c");
+  for (const { previous } of store.commit()) previous?.read();
+  assert.deepEqual([...reads, mock.callCount()], [1, 2, 3]);
+});
+
 test("a limit truncates the key-values, but not the count", () => {
   const store = storeOf("a", "b", "c");
   const { kvs, count } = store.range(ALL, { at: NEWEST, limit: 2 });
