@@ -3,7 +3,7 @@
 import { bytesAfter, compareBytes } from "../../base/bytes.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
 import type { Bucket, BucketReader, Change, KeyValue, Range } from "./backend.ts";
-import { textOf } from "./sorted.ts";
+import { bytesOf, textOf } from "./sorted.ts";
 
 export interface ChangeCursor {
   /** The current key, or null at the end. */
@@ -169,7 +169,15 @@ export function visitAll(
   return found.at(-1)?.key ?? null;
 }
 
-/** Reads a range from the layers (oldest first) and the backend. The newest layer that has a key wins. */
+/** The lowest key of the cursors. There must be one at least, and none may be at its end. */
+export function firstKeyOf(above: readonly ChangeCursor[]): Uint8Array {
+  return bytesOf(above.map(({ key }) => key as string).sort()[0] as string);
+}
+
+/**
+ * Reads a range from the layers (oldest first), each of which has a change in it, and the backend. The newest layer
+ * that has a key wins.
+ */
 export function mergeRange(
   above: readonly ChangeCursor[],
   below: BucketReader,
@@ -177,10 +185,14 @@ export function mergeRange(
   range: Range,
 ): readonly KeyValue[] {
   const { limit = Number.POSITIVE_INFINITY, maxBytes = Number.POSITIVE_INFINITY } = range;
-  const found: KeyValue[] = [];
-  const lower = new BackendCursor(below, bucket, range);
-  let bytes = 0;
-  while (found.length < limit && bytes < maxBytes) {
+  // Buffered keys usually sort after the stored ones, so most ranges end before anything needs to be merged.
+  const first = firstKeyOf(above);
+  const found = [...below.range(bucket, { ...range, to: first })];
+  let bytes = found.reduce((total, { key, value }) => total + key.length + value.length, 0);
+  const hasRoom = (): boolean => found.length < limit && bytes < maxBytes;
+  if (!hasRoom()) return found;
+  const lower = new BackendCursor(below, bucket, { ...range, from: first });
+  while (hasRoom()) {
     let key = lower.key;
     for (const walk of above) if (walk.key !== null && (key === null || walk.key < key)) key = walk.key;
     if (key === null) break;

@@ -32,10 +32,10 @@ import {
   type VisitBatch,
 } from "./backend.ts";
 import { copyValues, placeValue } from "./copy-values.ts";
-import { type ChangeCursor, LayerBucket, mergeRange, visitAll } from "./layer.ts";
+import { type ChangeCursor, firstKeyOf, LayerBucket, mergeRange, visitAll } from "./layer.ts";
 import { RecordRun } from "./record-run.ts";
 import { asBatches, scanBatches } from "./scan-batches.ts";
-import { bytesOf, textOf } from "./sorted.ts";
+import { textOf } from "./sorted.ts";
 
 export interface WriteBufferOptions {
   readonly backend: Backend;
@@ -295,10 +295,11 @@ export class WriteBuffer implements BucketReader {
   ): Uint8Array | null {
     const above = this.#changesIn(bucket, range);
     const { backend } = this.#options;
+    if (above.length === 0) return scanBackend(range);
     // Buffered keys usually sort after the scanned ones, so scan the backend alone up to the first buffered key.
-    const first = above.map(({ key }) => key as string).sort()[0];
-    const last = scanBackend(first === undefined ? range : { ...range, to: bytesOf(first) });
-    return last !== null || first === undefined ? last : visitAll(mergeRange(above, backend, bucket, range), visit);
+    return (
+      scanBackend({ ...range, to: firstKeyOf(above) }) ?? visitAll(mergeRange(above, backend, bucket, range), visit)
+    );
   }
 
   /** Returns a cursor for each layer that has changes in the range, oldest layer first. */
