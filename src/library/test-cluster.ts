@@ -113,6 +113,7 @@ export function testCluster(launched: Launched): TestCluster {
   const faults = new TestFaults(launched);
   let events = 0;
   let isResultRead = false;
+  let hasRejected = false;
   let stopped: Promise<void> | undefined;
   const self: TestCluster = {
     get members() {
@@ -137,14 +138,19 @@ export function testCluster(launched: Launched): TestCluster {
       held.record(ownEvent(text, times, { runNs: held.session.journal.nowNs(), wallMs: Date.now() }));
     },
     async recordTest(result) {
-      recordTest(held, result);
+      recordTest(held, result, () => hasRejected);
       if (held.released.aborted) await held.stop();
     },
     async stop() {
       stopped ??= stop(held, faults);
-      await stopped;
-      const { run } = await held.stop();
-      if (run !== null && !isResultRead) refuseUnmetThresholds(runResultOf(run));
+      try {
+        await stopped;
+        const { run } = await held.stop();
+        if (run !== null && !isResultRead) refuseUnmetThresholds(runResultOf(run));
+      } catch (error) {
+        hasRejected = true;
+        throw error;
+      }
     },
     async report() {
       isResultRead = true;
@@ -158,14 +164,21 @@ export function testCluster(launched: Launched): TestCluster {
   return self;
 }
 
-/** `node:test` counts a failed subtest or a later hook only after this hook, once it has aborted the test's signal. */
-function recordTest({ record, session: { journal } }: HeldCluster, result: TestResult): void {
+/**
+ * `node:test` counts a failed subtest or a later hook only after this hook, once it has aborted the test's signal. If
+ * `stop` has rejected, that is the failure, and the report has its cause already.
+ */
+function recordTest(
+  { record, session: { journal } }: HeldCluster,
+  result: TestResult,
+  hasRejected: () => boolean,
+): void {
   const ended = endedTest(result, journal.nowNs());
   record(ended);
   if (ended.error !== undefined) return;
   const recordLateFailure = (): void => {
     const final = endedTest(result, journal.nowNs());
-    if (final.error !== undefined) record(final);
+    if (final.error !== undefined && !hasRejected()) record(final);
   };
   result.signal?.addEventListener("abort", () => setImmediate(recordLateFailure), { once: true });
 }

@@ -179,18 +179,29 @@ test("a threshold on a fault is not met while the time that it shared with anoth
   );
 });
 
-test("a subtest's failure, which node:test counts only after the hooks, fails the report", async (t) => {
+/** Runs a failing test of `node:test` that has the guide's hook, and resolves with its cluster's verdict and page. */
+async function underNodeTest(t, options, body: string) {
   const out = temporaryDirectory(t);
   const program = `import { test } from "node:test";
     import { launchCluster } from ${JSON.stringify(new URL("../../src/index.js", import.meta.url).href)};
     test("outer", async (t) => {
-      const cluster = await launchCluster({ out: ${JSON.stringify(out)}, members: 1, report: true });
+      const cluster = await launchCluster(${JSON.stringify({ out, members: 1, ...options })});
       t.after(() => cluster.recordTest(t).finally(cluster.stop));
-      await t.test("inner", () => { throw new Error("wrong"); });
+      ${body}
     });`;
   const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
   const child = spawn(process.execPath, ["--input-type=module", "-e", program], { env, stdio: "ignore" });
   assert.deepEqual(await once(child, "exit"), [1, null]);
   const folder = join(out, readdirSync(out)[0]);
-  assert.match(pageOf({ folder }), /<title>FAIL.*1 subtest failed/s);
+  return { ...JSON.parse(readFileSync(join(folder, "verdict.json"), "utf8")), page: pageOf({ folder }) };
+}
+
+test("a subtest's failure, which node:test counts only after the hooks, fails the report", async (t) => {
+  const { page } = await underNodeTest(t, { report: true }, 'await t.test("inner", () => { throw new Error("x"); });');
+  assert.match(page, /<title>FAIL.*1 subtest failed/s);
+});
+
+test("the rejection of stop for an undecided threshold is not taken for the test's own failure", async (t) => {
+  const { outcome } = await underNodeTest(t, { thresholds: ["client.run.call-errors < 1%"] }, "");
+  assert.equal(outcome.status, "INCONCLUSIVE");
 });

@@ -31,7 +31,8 @@ export function testEvidence(events: readonly RunEvent[]): readonly Evidence[] {
 export function passedTestsText({ notes }: Outcome): string {
   const tests = notes.filter((note) => sourceName(note, "test") !== null);
   const [first, second] = tests;
-  if (first === undefined) return "The cluster served afterwards. This result covers only the cluster, not the test";
+  if (first === undefined)
+    return "The cluster served afterwards. No requests were checked, so this result covers only the cluster";
   const passed = second === undefined ? first.summary : `${formatCount(tests.length)} tests passed`;
   return `${passed}, and the cluster served afterwards`;
 }
