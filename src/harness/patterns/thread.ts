@@ -8,7 +8,7 @@ import { type Batch, type Found, UNSEARCHED } from "./search.ts";
 const GRACE_MS = 500;
 const GRACE_POLL_MS = 100;
 
-/** The thread starts with the first search. The creator must call `close`. */
+/** The creator must call `close`. */
 export class PatternThread {
   readonly #signal: AbortSignal;
   readonly #onBroken: (reason: string) => void;
@@ -23,18 +23,24 @@ export class PatternThread {
     this.#onBroken = onBroken;
   }
 
+  /** The first search would start the thread too, but the load would then share the host with that work. */
+  start(): void {
+    try {
+      if (!this.#closed.signal.aborted) this.#worker ??= this.#newWorker();
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
   /** Resolves with a result for each search. Never rejects: once the thread has ended, no line is searched. */
   async search(batch: Batch): Promise<readonly Found[]> {
     const { promise, resolve } = Promise.withResolvers<readonly Found[] | undefined>();
+    if (batch.searches.length > 0) this.start();
     if (this.#closed.signal.aborted || batch.searches.length === 0) resolve(undefined);
-    else
-      try {
-        this.#waiting.push(resolve);
-        this.#worker ??= this.#start();
-        this.#worker.postMessage(batch);
-      } catch (error) {
-        this.#fail(error);
-      }
+    else {
+      this.#waiting.push(resolve);
+      this.#worker?.postMessage(batch);
+    }
     return (await promise) ?? batch.searches.map(() => UNSEARCHED);
   }
 
@@ -45,7 +51,7 @@ export class PatternThread {
     await this.#worker?.terminate();
   }
 
-  #start(): Worker {
+  #newWorker(): Worker {
     // The process's own flags may not suit a thread: `--input-type`, for example, would keep it from starting.
     const worker = new Worker(new URL("./worker.js", import.meta.url), { execArgv: [] });
     worker.on("message", (found: readonly Found[]) => this.#waiting.shift()?.(found));

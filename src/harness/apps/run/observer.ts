@@ -69,6 +69,7 @@ export class AppObserver {
     const search: SearchLines = (batch, done) =>
       void Promise.all([patterns.search(batch), pause(nodeClock, BATCH_MS, undefined)]).then(([found]) => done(found));
     for (const app of plan.apps ?? []) {
+      if ((app.leads ?? app.view ?? app.ready?.line) !== undefined) patterns.start();
       const onTimedOut = ({ key, source }: Pattern): void => {
         const pattern = typeof source === "string" ? source : JSON.stringify(source);
         journal.record({ atNs: journal.nowNs(), kind: "pattern-timed-out", app: app.name, key, pattern });

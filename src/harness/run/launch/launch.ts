@@ -128,6 +128,7 @@ function watchLogs(
   const whyIncomplete = (member: string): string | null => cluster.whyLogIncomplete?.(member) ?? null;
   const { logsOnlyProblems } = effectiveSettings(plan);
   const patterns = logPatternsOf(plan);
+  if (patterns.length > 0) thread.start();
   const logs = new LogWatch({ files, whyIncomplete, patterns, thread, logsOnlyProblems, nowNs, record });
   for (const role of cluster.roles?.values() ?? [cluster])
     for (const { name, pid } of role.members) if (pid !== null) logs.expectLog(name);
