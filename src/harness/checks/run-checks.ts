@@ -7,6 +7,7 @@ import { HealthyTime } from "../metrics/healthy.ts";
 import type { TimedPhase } from "../metrics/intervals.ts";
 import { type Doubt, slowPatternText } from "../model/doubts.ts";
 import { deniedChecks, loggedFailures, type RunEvent, whyUnverified } from "../model/events.ts";
+import { type FaultSpan, faultSpans } from "../model/fault-spans.ts";
 import { formatCount, plural } from "../model/format.ts";
 import { outsideKills } from "../model/outside-kills.ts";
 import type { WindowSummary } from "../model/samples.ts";
@@ -24,6 +25,7 @@ import type { Continuation } from "./index/past.ts";
 import type { AppEvidence, CheckKind, CheckReport, RestoreEvidence } from "./kind.ts";
 import { disruptionsOf } from "./liveness/disruptions.ts";
 import { checkLiveness, type LivenessOptions, RECOVERY_ELECTIONS, stallsOf } from "./liveness/liveness.ts";
+import type { Stalls } from "./liveness/stalls.ts";
 import { uncheckedLogDoubt } from "./logs.ts";
 import { CheckProgress, type OnProgress } from "./progress.ts";
 import { MODEL_CHECKS } from "./replay/anomaly.ts";
@@ -228,7 +230,7 @@ export function verdictOf(
     logged: loggedFailures(records.events),
     doubts: [
       ...(options.doubts ?? []).map((text): Doubt => ({ cause: "harness-failed", text })),
-      ...records.events.flatMap((event) => doubtOf(event, records.events, options.liveness)),
+      ...doubtsOf(records.events, options.liveness),
     ],
     tests: testEvidence(records.events),
     isUnobserved: checks.length === 0 && (options.apps?.planned.length ?? 0) > 0,
@@ -291,7 +293,17 @@ export function usableEvents(events: readonly RunEvent[]): readonly RunEvent[] {
   return events.filter((event) => event.kind !== "converged" && event.kind !== "watchers-waited");
 }
 
-function doubtOf(event: RunEvent, events: readonly RunEvent[], liveness: LivenessOptions | undefined): Doubt[] {
+function doubtsOf(events: readonly RunEvent[], liveness: LivenessOptions | undefined): Doubt[] {
+  const stalls = liveness && stallsOf(liveness);
+  const spans = Map.groupBy(faultSpans(events), ({ name }) => name);
+  return events.flatMap((event) => doubtOf(event, spans, stalls));
+}
+
+function doubtOf(
+  event: RunEvent,
+  spans: ReadonlyMap<string, readonly FaultSpan[]>,
+  stalls: Stalls | undefined,
+): Doubt[] {
   if (event.kind === "harness-broke") return [{ cause: "harness-failed", text: event.reason }];
   if (event.kind === "log-unchecked") return [uncheckedLogDoubt(event.reason)];
   if (event.kind === "pattern-timed-out") return [{ cause: "slow-pattern", text: slowPatternText(event) }];
@@ -310,9 +322,8 @@ function doubtOf(event: RunEvent, events: readonly RunEvent[], liveness: Livenes
     ];
   if (event.kind !== "fault-unproven") return [];
   const { fault } = event;
-  const stalls = liveness && stallsOf(liveness);
   const symptom = whyUnverified(event);
-  if (!stalls?.explainsUnverified(event, events))
+  if (!stalls?.explainsUnverified(event, spans.get(fault) ?? []))
     return [{ cause: "fault-unverified", fault, text: `fault ${fault} could not be verified`, details: [symptom] }];
   const text = `${symptom}. ${stalls.excuse.fact}, so the fault could not be verified`;
   return [{ cause: "host-stall", fault, text }];

@@ -2,7 +2,7 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "../../base/assert.ts";
-import { newLeaderAfterNs } from "../model/election-cause.ts";
+import { ElectionCauses } from "../model/election-cause.ts";
 import type { RunEvent } from "../model/events.ts";
 import {
   coversPhase,
@@ -38,8 +38,7 @@ interface PhaseSignals {
 /** Injects and heals a plan's faults on one cluster, and records each step as an event. */
 export class FaultController {
   readonly #options: InjectionOptions;
-  /** The events about faults and leaders so far. */
-  readonly #events: RunEvent[] = [];
+  readonly #elections = new ElectionCauses();
   /** The names of the faults that have been injected and not healed. */
   readonly #inEffect = new Set<string>();
   /** The names of the current phase's upgrades. */
@@ -52,7 +51,7 @@ export class FaultController {
   constructor(options: InjectionOptions) {
     this.#options = {
       ...options,
-      newLeaderAfterNs: (fault) => newLeaderAfterNs(fault, this.#events),
+      newLeaderAfterNs: (fault) => this.#elections.newLeaderAfterNs(fault),
       loadEndNs: () => this.#loadEndNs,
       hasOtherFault: (fault) => [...this.#inEffect].some((name) => name !== fault && !this.#takeTurns(name, fault)),
     };
@@ -61,7 +60,7 @@ export class FaultController {
   /** Must receive every event of the run: events trigger `after:` faults and time leader changes. */
   onEvent(event: RunEvent): void {
     this.#triggers.onEvent(event);
-    if (["leader", "fault-injected", "fault-healed", "cluster-lost"].includes(event.kind)) this.#events.push(event);
+    this.#elections.add(event);
     if (event.kind === "fault-injected") this.#inEffect.add(event.fault);
     if (event.kind === "fault-healed") this.#inEffect.delete(event.fault);
     if (event.kind === "phase-started") this.#loadEndNs = Infinity;

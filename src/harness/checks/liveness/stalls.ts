@@ -1,9 +1,10 @@
 /** Decides which symptoms of a liveness failure the measured stalls of the host can explain. */
+import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import { HOST_STALLED } from "../../model/doubts.ts";
 import type { RunEvent } from "../../model/events.ts";
-import { faultSpans } from "../../model/fault-spans.ts";
+import type { FaultSpan } from "../../model/fault-spans.ts";
 import type { Starvation } from "../../model/samples.ts";
 import { isContention, isHalt, starvationText } from "../../model/starvation.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
@@ -67,13 +68,11 @@ export class Stalls {
     return WRITES.includes(shape) || (shape === "get-linearizable" && !this.#ofDisk.touches(startNs, endNs));
   }
 
-  /** Whether the host can be why a fault timed out or showed no effect. `events` are all of the run's. */
-  explainsUnverified(unverified: Extract<RunEvent, { kind: "fault-unproven" }>, events: readonly RunEvent[]): boolean {
-    const { fault, cause, atNs: endNs } = unverified;
-    const active = faultSpans(events).find(
-      ({ name, fromNs, toNs }) => name === fault && fromNs <= endNs && endNs <= (toNs ?? Infinity),
-    );
-    const startNs = active?.fromNs ?? endNs;
+  /** Whether the host can be why a fault timed out or showed no effect. `spans` are those of that fault, in order. */
+  explainsUnverified(unverified: Extract<RunEvent, { kind: "fault-unproven" }>, spans: readonly FaultSpan[]): boolean {
+    const { cause, atNs: endNs } = unverified;
+    const next = spans[partitionPoint(spans, ({ toNs }) => (toNs ?? Infinity) < endNs)];
+    const startNs = Math.min(next?.fromNs ?? endNs, endNs);
     if (cause === "restart-timeout" || cause === "membership-timeout") return this.explainsWait({ startNs, endNs });
     return cause !== "no-data" && this.halts.touches(startNs, endNs);
   }

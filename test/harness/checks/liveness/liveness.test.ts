@@ -8,6 +8,7 @@ import { runChecks } from "../../../../src/harness/checks/run-checks.ts";
 import { Operations } from "../../../../src/harness/history/operations.ts";
 import type { AccountEntry, RecoveryFailure } from "../../../../src/harness/model/account.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
+import { faultSpans } from "../../../../src/harness/model/fault-spans.ts";
 import {
   CANCELLED_REASON,
   DEADLINE_REASON,
@@ -600,7 +601,10 @@ test("one write that passed the probe on the same member refutes a slow host", (
 test("a stall explains an unverified fault only from that fault's injection on", () => {
   const events = [{ atNs: 0, kind: "fault-injected", fault: "other" }, ...fault(20, 36)];
   const explains = (cause: string, starvation, name = "cut") =>
-    new Stalls(starvation, 10 * S).explainsUnverified({ atNs: 35 * S, fault: name, cause }, events);
+    new Stalls(starvation, 10 * S).explainsUnverified(
+      { atNs: 35 * S, fault: name, cause },
+      faultSpans(events).filter((span) => span.name === name),
+    );
   assert.equal(explains("no-effect", stalled("freeze", 1, 2)), false);
   assert.equal(explains("not-injected", stalled("freeze", 1, 2), "third"), false);
   assert.equal(explains("no-data", stalled("freeze")), false);
