@@ -20,8 +20,8 @@ function planWith(faults: readonly string[], rest = "") {
   );
 }
 
-const whyNot = (faults: readonly string[], options = {}) =>
-  whyImpossible({ plan: planWith(faults), registry: BUILT_IN, ...options });
+const whyNot = (faults: readonly string[], settings = {}) =>
+  whyImpossible({ plan: { ...planWith(faults), ...settings }, registry: BUILT_IN });
 
 test("each upgrade must follow the build before it", () => {
   assert.equal(whyNot([to("3.6.9"), to("3.7.5")]), null);
@@ -60,7 +60,7 @@ test("upgrades follow each other by phase and by time, however they are listed",
 });
 
 test("a program may prepare upgrades in any order, but none that no build can precede", () => {
-  const onDemand = { injectsOnDemand: true };
+  const onDemand = { isOfTest: true };
   assert.equal(whyNot([to("3.7.5"), to("3.6.9"), to("3.7.5"), to("3.5.30")], onDemand), null);
   assert.match(whyNot([to("3.7.5"), to("3.7.5")], onDemand), /cannot go from 3\.5\.8 to 3\.7\.5/);
 });
