@@ -3,7 +3,7 @@ import type { DeleteRangeRequest, DeleteRangeResponse, PutRequest, PutResponse }
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import { type Leases, NO_LEASE } from "../lease/leases.ts";
 import type { StoredKeyValue } from "../model.ts";
-import { type KeyRange, keyName, keyRange } from "../mvcc/key.ts";
+import { type KeyRange, keyRange } from "../mvcc/key.ts";
 import type { DeletedSlice, MvccStore } from "../mvcc/store.ts";
 import { NEWEST } from "../mvcc/view.ts";
 import { EncodedDeleteRange, encodePrevKvs } from "./encoded-responses.ts";
@@ -46,8 +46,7 @@ export function runPut({ store, leases, meter }: WriteState, request: PutRequest
     if (request.ignoreValue) value = kept?.value ?? value;
     if (request.ignoreLease) lease = kept?.lease ?? lease;
   }
-  const previous = store.put(request.key, value, lease);
-  if (lease !== NO_LEASE || (previous !== null && leases.hasKeys)) leases.stage(keyName(request.key), lease);
+  const previous = store.put(request.key, value, lease, leases.stage);
   // The previous version counts even if the response lacks it, because a watcher may ask for it.
   meter.spend(1, previous?.bytes ?? 0);
   return { header: makeHeader(store.writeRevision), prevKv: request.prevKv ? (previous?.read() ?? null) : null };
@@ -82,7 +81,7 @@ export function* applyDeleteRange(
 /** Deletes as many keys of a range as the slice has room for, and adds their last versions to `prevKvs`, if given. */
 function deleteSlice(state: WriteState, range: KeyRange, prevKvs: StoredKeyValue[] | null): DeletedSlice {
   const { store, leases, meter } = state;
-  const slice = store.deleteSlice(range, meter.left, prevKvs, leases.hasKeys ? leases.stageDeletion : null);
+  const slice = store.deleteSlice(range, meter.left, prevKvs, leases.stage);
   meter.spend(slice.keys, slice.bytes, slice.scannedKeys);
   return slice;
 }

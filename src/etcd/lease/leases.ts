@@ -136,11 +136,6 @@ export class Leases implements LeasesView {
     return areCovered(staged.left, rangeOf) && areCovered(keys, (key) => rangeOf(key) ?? skipJoined(key));
   }
 
-  /** Whether any key is attached to a lease, counting staged changes. */
-  get hasKeys(): boolean {
-    return this.#leaseOf.size > 0;
-  }
-
   /**
    * Creates a lease; returns null on success. The proposer chose the id and enforced the minimum TTL, so local flags
    * play no part.
@@ -207,7 +202,7 @@ export class Leases implements LeasesView {
   }
 
   /** Like `attach`, but readers do not see the change until `commit`. */
-  stage(key: string, id: bigint): void {
+  readonly stage = (key: string, id: bigint): void => {
     const before = this.#leaseOf.get(key) ?? NO_LEASE;
     if (before === id) return;
     if (before !== NO_LEASE) {
@@ -216,9 +211,7 @@ export class Leases implements LeasesView {
     }
     if (id !== NO_LEASE) this.#stagedOf(id).joined.add(key);
     this.attach(key, id);
-  }
-
-  readonly stageDeletion = (key: string): void => this.stage(key, NO_LEASE);
+  };
 
   commit(): void {
     if (this.#staged.size > 0) this.#staged.clear();

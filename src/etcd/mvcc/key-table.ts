@@ -56,6 +56,8 @@ class Chunk {
   pasts: (number[] | null)[] | null = null;
   /** Per key, where the storage last found its newest value. Allocated when a range first reads one of the keys. */
   locations: Uint32Array | null = null;
+  /** Per key, 1 if its last put had a lease. Allocated for the first such put. */
+  leased: Uint8Array | null = null;
 }
 
 export class KeyTable {
@@ -179,6 +181,18 @@ export class KeyTable {
   /** Records the size of a version of the key, for `sizeOf`. */
   noteSize(slot: Slot, bytes: number): void {
     if (bytes > this.sizeOf(slot)) this.#chunkOf(slot).words[(slot & POSITION_MASK) * ROW_WORDS + SIZE] = bytes;
+  }
+
+  /** Whether a live key has a lease. Looking its name up among the leases' keys would cost far more. */
+  hasLease(slot: Slot): boolean {
+    return this.#chunkOf(slot).leased?.[slot & POSITION_MASK] === 1;
+  }
+
+  /** Records whether the key's last put has a lease, for `hasLease`. */
+  noteLease(slot: Slot, hasLease: boolean): void {
+    const chunk = this.#chunkOf(slot);
+    if (hasLease) chunk.leased ??= new Uint8Array(CHUNK_SLOTS);
+    if (chunk.leased !== null) chunk.leased[slot & POSITION_MASK] = hasLease ? 1 : 0;
   }
 
   /** Number of changes recorded for the key, at least 1. */

@@ -61,6 +61,7 @@ export class IndexLoader {
     for (const _ of index.order()) await pause();
     let reported = 0;
     for (const [slot, lease] of this.#leases) {
+      index.table.noteLease(slot, true);
       changed?.(index.table.key(slot), lease);
       if (++reported % LEASES_PER_SLICE === 0) await pause();
     }

@@ -29,7 +29,7 @@ import { ChangeLog, type ChangeSource } from "./change-log.ts";
 import { Compaction, type StepLimits } from "./compaction.ts";
 import { EncodedKeyValues } from "./encoded.ts";
 import { EMPTY_HASH, hashOf, type RevisionHash } from "./hash.ts";
-import type { KeyRange } from "./key.ts";
+import { type KeyRange, keyName } from "./key.ts";
 import { KeyIndex } from "./key-index.ts";
 import type { KeyTable, KeyVersion, Slot } from "./key-table.ts";
 import { IndexLoader, type LoadOptions } from "./load.ts";
@@ -70,6 +70,9 @@ export interface StoreOptions {
   readonly onCompaction?: () => void;
   readonly knobs?: Knobs;
 }
+
+/** Receives the name of a key that was written or deleted, and its lease from now on, which is 0 for none. */
+export type VisitLeased = (key: string, lease: bigint) => void;
 
 export interface DeletedSlice extends Extent {
   readonly deleted: number;
@@ -369,8 +372,11 @@ export class MvccStore implements StoreView {
     return this.#compaction.pin();
   }
 
-  /** Writes one key in the open revision. Returns the previous version, or null if the key is new. */
-  put(key: Uint8Array, value: Uint8Array, lease: bigint): PreviousVersion | null {
+  /**
+   * Writes one key in the open revision. Returns the previous version, or null if the key is new. `visitLeased` is
+   * called if either version has a lease.
+   */
+  put(key: Uint8Array, value: Uint8Array, lease: bigint, visitLeased?: VisitLeased): PreviousVersion | null {
     assert(key.length > 0, "a key has at least one byte");
     this.#puts++;
     const main = this.#nextRevision();
@@ -389,6 +395,8 @@ export class MvccStore implements StoreView {
     if (sub < this.#knobs.cachedKeys * REVISION_CACHE_SHARE) this.#recent.keep(slot, kv);
     else this.#recent.forget(slot);
     this.#table.noteSize(slot, key.length + value.length);
+    if (lease !== 0n || (previous !== null && this.#table.hasLease(slot))) visitLeased?.(keyName(key), lease);
+    this.#table.noteLease(slot, lease !== 0n);
     this.#open.add("put", kv, previous);
     return previous;
   }
@@ -400,13 +408,13 @@ export class MvccStore implements StoreView {
 
   /**
    * Deletes the first live keys of a range in the open revision, in key order. If given, `prevKvs` receives their last
-   * versions, and `visitLeased` is called with the name of each key that may have a lease.
+   * versions, and `visitLeased` is called for each key that had a lease.
    */
   deleteSlice(
     range: KeyRange,
     limits: SliceLimits,
     prevKvs: StoredKeyValue[] | null,
-    visitLeased: ((key: string) => void) | null,
+    visitLeased: VisitLeased | null,
   ): DeletedSlice {
     const slice = { deleted: 0, keys: 0, bytes: 0, scannedKeys: 0, next: null as string | null };
     let lastUnheld = null as Slot | null;
@@ -431,7 +439,7 @@ export class MvccStore implements StoreView {
       slice.keys += previous === null ? 1 : DECODED_WEIGHT;
       slice.bytes += previous?.bytes ?? table.keyLength(slot);
       if (kv !== undefined) prevKvs?.push(kv);
-      if (kv?.lease !== 0n) visitLeased?.(table.name(slot));
+      if (table.hasLease(slot)) visitLeased?.(table.name(slot), 0n);
       return true;
     });
     if (lastUnheld !== null) this.#open.cover(table.key(lastUnheld));

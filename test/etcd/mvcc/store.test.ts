@@ -92,6 +92,36 @@ test("each slice of a write but the last reads its previous versions, so that pu
   assert.deepEqual([...reads, mock.callCount()], [1, 2, 3]);
 });
 
+test("writes report exactly the keys that have or had a lease, also after a load and in a reused slot", async () => {
+  const storage = new MemoryBuckets();
+  const written = new MvccStore(storage);
+  const history = { plain: [0n], kept: [7n], gained: [0n, 7n], lost: [7n, 0n], gone: [7n] };
+  for (const [key, leases] of Object.entries(history))
+    for (const lease of leases) {
+      written.put(bytes(key), bytes(""), lease);
+      written.commit();
+    }
+  written.deleteKey("gone");
+  written.commit();
+  const loaded = new MvccStore(storage);
+  await loaded.load(storage, { pause: noPause });
+  const reported: string[] = [];
+  const visit = (key: string, lease: bigint): void => void reported.push(`${key} ${lease}`);
+  for (const key of ["plain", "gained", "lost", "gone"]) loaded.put(bytes(key), bytes(""), 0n, visit);
+  loaded.put(bytes("new"), bytes(""), 8n, visit);
+  loaded.commit();
+  loaded.deleteSlice(ALL, KNOBS.slice, null, visit);
+  loaded.commit();
+  assert.deepEqual(reported.splice(0), ["gained 0", "new 8", "kept 0", "new 0"]);
+  loaded.put(bytes("last"), bytes(""), 0n);
+  loaded.commit();
+  loaded.compact(loaded.revision);
+  while (loaded.compactStep());
+  for (const key of Object.keys(history)) loaded.put(bytes(`${key} again`), bytes(""), 0n, visit);
+  loaded.deleteSlice(ALL, KNOBS.slice, null, visit);
+  assert.deepEqual(reported, []);
+});
+
 test("a limit truncates the key-values, but not the count", () => {
   const store = storeOf("a", "b", "c");
   const { kvs, count } = store.range(ALL, { at: NEWEST, limit: 2 });
