@@ -109,7 +109,7 @@ export const RUN_CASES: readonly Case[] = [
     prepare: (_, rate) => ({
       args: ["--target", "ts", "--members", 1, "--rate", rate, "--budget", "10s"],
       exitCodes: PASS_OR_BUSY,
-      proof: /serializable/,
+      proof: /serializable .*% served/,
     }),
   },
   {
@@ -137,16 +137,16 @@ export const RUN_CASES: readonly Case[] = [
       return {
         args: ["ts", "ts", "--plan", plan, "--budget", "1m", "--seed", place.seed],
         exitCodes: PASS_OR_BUSY,
-        proof: /cost/,
+        proof: /Measured on [1-9]/,
       };
     },
   },
   {
     name: "faultline hunt",
     prepare: (place) => ({
-      args: ["--plans", 1, "--seed", place.seed, "--skip-shrinking", "--json"],
+      args: ["--plans", 1, "--seed", place.seed, "--skip-shrinking"],
       exitCodes: PASS_OR_BUSY,
-      proof: /"coverage"/,
+      proof: /of 1 random plan/,
     }),
   },
   {
@@ -162,7 +162,7 @@ export const RUN_CASES: readonly Case[] = [
     prepare: (place, rate) => ({
       args: [failingPlan(place, rate), "--old", MUTANT, "--new", "ts", "--old-rate", "200/200"],
       exitCodes: PASS_OR_BUSY,
-      proof: /linearizable/,
+      proof: /new build +failed in 0 of [1-9]/,
     }),
   },
   {
