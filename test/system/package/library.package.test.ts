@@ -12,12 +12,8 @@ import { eventually } from "../../support/etcd-server.ts";
 import { nightlyCases, nightlyTest } from "../../support/nightly.ts";
 import { installedProject, USER_ENVIRONMENT } from "./project.ts";
 
-const { devDependencies } = JSON.parse(readFileSync("package.json", "utf8"));
-const { project, exec } = installedProject(
-  "vitest@5.1.2",
-  ...["@types/node", "@types/autocannon"].map((name) => `${name}@${devDependencies[name]}`),
-);
-const VITEST = join(project, "node_modules/.bin/vitest");
+const { project, exec } = installedProject("vitest", "@types/node", "@types/autocannon");
+const VITEST = resolve("node_modules/.bin/vitest");
 const RUNNERS = {
   "node:test": [process.execPath, "--test"],
   vitest: [VITEST, "run"],

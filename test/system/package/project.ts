@@ -2,17 +2,20 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { after, before } from "node:test";
 import { writeDocumentedFiles } from "../../docs/files.ts";
 
 /** Without NODE_TEST_CONTEXT, a nested `node --test` runs its files instead of reporting to this runner. */
 export const USER_ENVIRONMENT = { ...process.env, NODE_TEST_CONTEXT: undefined };
 
-/** Installs `packages` too, before the file's first test, and removes the project after its last. */
-export function installedProject(...packages: readonly string[]) {
+/**
+ * Installs the tarball before the file's first test, and removes the project after its last. The `tools` are linked from
+ * this repository's packages, because the tier may run where no registry can be reached.
+ */
+export function installedProject(...tools: readonly string[]) {
   const project = mkdtempSync(join(tmpdir(), "faultline-project-"));
   after(() => rmSync(project, { recursive: true, force: true }));
   const exec = (expected: number, command: string, cwd = project): string => {
@@ -27,10 +30,11 @@ export function installedProject(...packages: readonly string[]) {
     exec(0, `npm pack --ignore-scripts --pack-destination ${project}`, process.cwd());
     const [tarball] = readdirSync(project);
     writeFileSync(join(project, "package.json"), '{ "private": true, "type": "module" }');
-    exec(
-      0,
-      ["npm install --no-audit --no-fund --prefer-offline --ignore-scripts", `./${tarball}`, ...packages].join(" "),
-    );
+    exec(0, `npm install --no-audit --no-fund --prefer-offline --ignore-scripts ./${tarball}`);
+    for (const name of tools) {
+      mkdirSync(dirname(join(project, "node_modules", name)), { recursive: true });
+      symlinkSync(resolve("node_modules", name), join(project, "node_modules", name));
+    }
     writeDocumentedFiles(project);
   });
   return { project, exec };
