@@ -16,6 +16,10 @@ export class ElectionCauses {
   readonly #unhealed = new Map<string, Injection[]>();
   #lostNs = Infinity;
 
+  constructor(events: readonly RunEvent[] = []) {
+    for (const event of events) this.add(event);
+  }
+
   add(event: RunEvent): void {
     if (event.kind === "leader") this.#leaders.push(event);
     else if (event.kind === "cluster-lost") this.#lostNs = Math.min(this.#lostNs, serviceLostNs([event]));
@@ -52,11 +56,4 @@ export class ElectionCauses {
     }
     return null;
   }
-}
-
-/** See `ElectionCauses`. */
-export function newLeaderAfterNs(fault: string, events: readonly RunEvent[]): number | null {
-  const causes = new ElectionCauses();
-  for (const event of events) causes.add(event);
-  return causes.newLeaderAfterNs(fault);
 }

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { disruptionsOf } from "../../../src/harness/checks/liveness/disruptions.ts";
 import { FaultController } from "../../../src/harness/faults/controller.ts";
-import { newLeaderAfterNs } from "../../../src/harness/model/election-cause.ts";
+import { ElectionCauses } from "../../../src/harness/model/election-cause.ts";
 import { parsePlan, planText } from "../../../src/harness/plan/plan.ts";
 import { scaled } from "../../../src/harness/plan/scale.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
@@ -88,8 +88,10 @@ test("an occurrence gets no credit for the election of an earlier one", () => {
     { atNs: 12e9, kind: "fault-healed", fault: "f" },
     { atNs: 60e9, kind: "fault-injected", fault: "f", members: ["n1"] },
   ];
-  assert.equal(newLeaderAfterNs("f", events), null);
-  assert.equal(newLeaderAfterNs("f", [...events, { atNs: 63e9, kind: "leader", member: "n3" }]), 3e9);
+  const causes = new ElectionCauses(events);
+  assert.equal(causes.newLeaderAfterNs("f"), null);
+  causes.add({ atNs: 63e9, kind: "leader", member: "n3" });
+  assert.equal(causes.newLeaderAfterNs("f"), 3e9);
 });
 
 /** Whether a compacting fault with turns at 60 s, 360 s and 660 s excuses unrecorded compactions at each time. */

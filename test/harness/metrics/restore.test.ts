@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { ImpactMeter } from "../../../src/harness/faults/impact.ts";
 import { Acknowledgements, requestOutagesOf } from "../../../src/harness/metrics/outages.ts";
 import { Periods } from "../../../src/harness/metrics/periods.ts";
-import { newLeaderAfterNs } from "../../../src/harness/model/election-cause.ts";
+import { ElectionCauses } from "../../../src/harness/model/election-cause.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
@@ -42,7 +42,7 @@ test("an outage includes the wait for a restore, but not for members to rejoin",
 });
 
 test("the new leader is timed from the loss of the quorum", () => {
-  assert.equal(newLeaderAfterNs("f", EVENTS), 11e9);
+  assert.equal(new ElectionCauses(EVENTS).newLeaderAfterNs("f"), 11e9);
 });
 
 test("an observed outage that is still open counts until the end of the load", async (t) => {

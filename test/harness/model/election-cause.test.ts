@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newLeaderAfterNs } from "../../../src/harness/model/election-cause.ts";
+import { ElectionCauses } from "../../../src/harness/model/election-cause.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import { withFaultEffects } from "../../../src/harness/stored/upgrade/causes.ts";
 
@@ -20,7 +20,8 @@ function credited(faults: readonly Fault[], ...electionsS: number[]): string {
     ]),
   ];
   const planned = faults.map(([kind]) => ({ name: kind, fault: { kind } }));
-  const times = planned.map(({ name }) => [name, newLeaderAfterNs(name, withFaultEffects(events, planned))] as const);
+  const causes = new ElectionCauses(withFaultEffects(events, planned));
+  const times = planned.map(({ name }) => [name, causes.newLeaderAfterNs(name)] as const);
   return times.flatMap(([name, ns]) => (ns === null ? [] : `${name} ${ns / 1e9}`)).join(", ");
 }
 
@@ -97,5 +98,6 @@ test("the effect that a run recorded counts, whatever the fault's name", () => {
     { atNs: 5, kind: "leader", member: "n2", term: 3 },
   ];
   const events = withFaultEffects(recorded, [{ name: "packet-loss", fault: { kind: "packet-loss" } }]);
-  assert.deepEqual([newLeaderAfterNs("packet-loss", events), newLeaderAfterNs("mine", events)], [4, null]);
+  const causes = new ElectionCauses(events);
+  assert.deepEqual([causes.newLeaderAfterNs("packet-loss"), causes.newLeaderAfterNs("mine")], [4, null]);
 });

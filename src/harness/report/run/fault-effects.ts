@@ -1,6 +1,6 @@
 /** The report's table of faults and their measured effects. */
 import { mean } from "../../../base/sum.ts";
-import { NEW_LEADER_METRIC, newLeaderAfterNs } from "../../model/election-cause.ts";
+import { ElectionCauses, NEW_LEADER_METRIC } from "../../model/election-cause.ts";
 import type { FaultMetric, RunEvent } from "../../model/events.ts";
 import { type FaultSpan, faultSpans } from "../../model/fault-spans.ts";
 import { formatCount, formatDuration, formatFaultMetric, formatTimestamp } from "../../model/format.ts";
@@ -18,6 +18,7 @@ const OUTAGE_METRIC = "longest without a write";
 export function faultEffects({ events, samples }: StoredRun): Html | null {
   const faults = [...Map.groupBy(faultSpans(events), ({ name }) => name).values()];
   if (faults.length === 0) return null;
+  const causes = new ElectionCauses(events);
   const rows = faults.slice(0, SHOWN_MAX).map((spans) => {
     const first = spans[0] as FaultSpan;
     const duration = formatDuration(mean(spans.map(({ fromNs, toNs }) => (toNs ?? samples.durationNs) - fromNs)));
@@ -25,7 +26,7 @@ export function faultEffects({ events, samples }: StoredRun): Html | null {
       first.name,
       formatTimestamp(first.fromNs),
       spans.length === 1 ? duration : `${formatCount(spans.length)} × ${duration}`,
-      effect(first.name, events, outageDuring(first, samples)),
+      effect(first.name, events, causes, outageDuring(first, samples)),
     ];
   });
   const table = folded(rows, 12, "faults", (some) =>
@@ -40,12 +41,12 @@ function outageDuring({ name, fromNs, toNs }: FaultSpan, { overview, outage }: S
   return own ?? (outage !== null && outage.startNs < (toNs ?? Infinity) && outage.endNs > fromNs ? outage : null);
 }
 
-function effect(fault: string, events: readonly RunEvent[], outage: Outage | null): Html {
+function effect(fault: string, events: readonly RunEvent[], causes: ElectionCauses, outage: Outage | null): Html {
   const own = events.filter((event) => "fault" in event && event.fault === fault);
   const injections = own.filter((event) => event.kind === "fault-injected");
   const isRepeated = injections.length > 1;
   // Of the faults that have measured a new leader, only the one that caused it shows it.
-  const elected = (): boolean => isRepeated || newLeaderAfterNs(fault, events) !== null;
+  const elected = (): boolean => isRepeated || causes.newLeaderAfterNs(fault) !== null;
   // The outage that was polled during the run is less exact, and would be a second value for the same quantity.
   const measured = own.flatMap((event) => (event.kind === "fault-measured" ? event.figures : []));
   const metrics = [...Map.groupBy(measured, ({ name }) => name).values()]
