@@ -4,10 +4,14 @@
  *
  * If a match began in the middle of a run of the repeated characters, another would begin one character earlier, and
  * the leftmost wins. So a lookbehind may rule out those starts, and no match or capture changes.
+ *
+ * A lookbehind cannot guard the `\S+` of `.*\S+ leads`, which the wildcard tries from each character. But a line can
+ * match only if it matches the rest of the expression, so it is searched for that first.
  */
 
 /** An escape, a character class, the opening of a group, a quantifier without an upper bound, or one character. */
 const TOKEN = /\\.|\[(?:\\.|[^\\\]])*\]|\((?:\?(?:<?[=!]|<[^>]*>|[a-z-]*:))?|\{\d+,\}|./gs;
+const LEADING_WILDCARD = /^\^?\.[*+]\??/;
 const CHARACTER_SET = /^(?:\.$|\[|\\[dsw])/i;
 const UNBOUNDED = /^(?:[*+]|\{\d+,\})$/;
 const REPEATS = /^[*+{]/;
@@ -25,7 +29,15 @@ interface Group {
 }
 
 /** Has the matches and captures of `new RegExp(source)`. `source` must be valid. */
-export function compile(source: string): RegExp {
+export function compile(source: string): Pick<RegExp, "exec"> {
+  const whole = withGuardedStarts(source);
+  if (!LEADING_WILDCARD.test(source)) return whole;
+  const rest = compile(source.replace(LEADING_WILDCARD, ""));
+  return { exec: (line) => rest.exec(line) && whole.exec(line) };
+}
+
+/** Puts a lookbehind before each leading repetition. */
+export function withGuardedStarts(source: string): RegExp {
   const tokens = source.match(TOKEN) ?? [];
   const leading = new Set(leadingRepetitions(tokens));
   return new RegExp(tokens.map((token, index) => (leading.has(index) ? `(?<!${token})${token}` : token)).join(""));

@@ -1,7 +1,7 @@
 /** A compiled pattern matches as the plain expression does, and tries a leading repetition from one start only. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { compile } from "../../../src/harness/patterns/compile.ts";
+import { compile, withGuardedStarts } from "../../../src/harness/patterns/compile.ts";
 import fc from "../../support/fast-check.ts";
 
 const ATOMS = [
@@ -52,17 +52,19 @@ function plain(source: string): RegExp | null {
 
 test("a compiled pattern has the position, text and captures of the plain expression", async () => {
   const line = fc.string({ unit: fc.constantFrom(..."aabbA .(\r\u2028"), maxLength: 6 });
+  const wildcard = fc.constantFrom("", "", "", "", ".*", ".*?", ".+", "^.*", "^.+?");
+  const pattern = fc.tuple(wildcard, alternatives).map((parts) => parts.join(""));
   let [tried, changed] = [0, 0];
   await fc.assert(
-    fc.property(alternatives, fc.array(line, { minLength: 10, maxLength: 10 }), (source, lines) => {
+    fc.property(pattern, fc.array(line, { minLength: 10, maxLength: 10 }), (source, lines) => {
       const expected = plain(source);
       if (expected === null) return;
       const compiled = compile(source);
       tried++;
-      if (compiled.source !== expected.source) changed++;
+      if (withGuardedStarts(source).source !== expected.source) changed++;
       for (const text of lines) deepEqual(compiled.exec(text), expected.exec(text));
     }),
-    { numRuns: 3000 },
+    { numRuns: 5000 },
   );
   ok(changed > tried / 5, `${changed} of ${tried} were changed`);
 });
@@ -77,8 +79,18 @@ test("a repetition stays as it is where an earlier start would match differently
     ["a(x|.*b)", "aab"],
     [".{0,2}b", "aaaab"],
   ] as const) {
-    ok(compile(source).test(line), source);
+    ok(compile(source).exec(line), source);
     deepEqual(compile(source).exec(line), new RegExp(source).exec(line));
+  }
+});
+
+test("the whole pattern is run only on a line that matches what follows its leading wildcard", (t) => {
+  for (const wildcard of [".*", ".*?", ".+", "^.*"]) {
+    const compiled = compile(`${wildcard}(?<id>\\S+) leads`);
+    const { mock } = t.mock.method(RegExp.prototype, "exec");
+    const match = compiled.exec("n1 follows");
+    mock.restore();
+    deepEqual([match, mock.calls.map((call) => call.this)], [null, [/(?<id>(?<!\S)\S+) leads/]]);
   }
 });
 
@@ -94,7 +106,8 @@ test("each habitual beginning is tried from one start only", () => {
     "(@.*a)?b",
     "@.*(a)\\1",
   ];
-  for (const marked of guarded) equal(compile(marked.replaceAll("@", "")).source, marked.replaceAll("@", "(?<!.)"));
-  equal(compile("(?<key>\\S+)=").source, "(?<key>(?<!\\S)\\S+)=");
-  equal(compile("[\\s\\S]*a").source, "(?<![\\s\\S])[\\s\\S]*a");
+  for (const marked of guarded)
+    equal(withGuardedStarts(marked.replaceAll("@", "")).source, marked.replaceAll("@", "(?<!.)"));
+  equal(withGuardedStarts("(?<key>\\S+)=").source, "(?<key>(?<!\\S)\\S+)=");
+  equal(withGuardedStarts("[\\s\\S]*a").source, "(?<![\\s\\S])[\\s\\S]*a");
 });
