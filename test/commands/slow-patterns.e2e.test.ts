@@ -13,7 +13,7 @@ apps:
   - name: habit
     command: [sh, -c, "printf '%01000000d\\nstarted\\ntook over\\n' 0; exec sleep 600"]
     ready: { line: ".*started" }
-    leads: { from: ".*took over" }
+    leads: { from: '.*(?<verb>\S+) over' }
   - name: slow
     count: 2
     command: [sh, -c, "printf '%0100d\\nstarted\\nleading\\n' 0; exec sleep 600"]
@@ -35,4 +35,28 @@ test("a pattern that times out is named, also by `check`, and is no evidence aga
   match(checks.find(({ check }) => check === "app-exclusion")?.summary ?? "", /^habit: 1 hold /);
   equal((await faultline("check", folder)).code, 3);
   equal(readVerdict(folder).headline, headline);
+});
+
+const STARTING = String.raw`
+name: starting
+seed: 1
+members: 1
+apps:
+  - name: slow
+    command: [sh, -c, "printf '%0100d\\n' 0; exec sleep 600"]
+    ready: { line: "^(0+)+1|^started", within: 5m }
+    verify: ["false"]
+phases: [{ name: serving, duration: 1s }]
+`;
+
+test("a run whose `ready.line` times out does not test an application that is still starting", async (t) => {
+  const workspace = new Workspace(STARTING);
+  t.after(() => workspace.remove());
+  const { code, stdout, stderr } = await workspace.run("--trust").ended;
+  equal(code, 3, stdout + stderr);
+  match(stderr, /it is unknown whether slow-n1 is ready/);
+  const [folder] = workspace.runs();
+  ok(folder !== undefined);
+  equal(readVerdict(folder).outcome.reasons[0]?.cause, "slow-pattern");
+  equal((await faultline("check", folder)).code, 3);
 });

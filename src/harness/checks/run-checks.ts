@@ -307,6 +307,8 @@ function doubtOf(
   if (event.kind === "harness-broke") return [{ cause: "harness-failed", text: event.reason }];
   if (event.kind === "log-unchecked") return [uncheckedLogDoubt(event.reason)];
   if (event.kind === "pattern-timed-out") return [{ cause: "slow-pattern", text: slowPatternText(event) }];
+  // The timeout of the pattern is a doubt already.
+  if (event.kind === "ended-early" && event.cause === "pattern") return [];
   if (event.kind === "ended-early" && event.cause === "flag") return [{ cause: "flag-refused", text: event.reason }];
   if (event.kind === "ended-early")
     return [

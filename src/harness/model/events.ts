@@ -332,7 +332,7 @@ export type RunEvent = { readonly atNs: number } & (
 export const STOP_CAUSES = ["violation", "crash", "liveness", "threshold"] as const;
 export type StopCause = (typeof STOP_CAUSES)[number];
 
-export type EarlyEnd = "limit" | "quota" | "flag" | StopCause;
+export type EarlyEnd = "limit" | "quota" | "flag" | "pattern" | StopCause;
 
 export type DeniedCheck = Extract<RunEvent, { kind: "check-denied" }>;
 

@@ -18,7 +18,10 @@ export interface Search {
   readonly patterns: readonly Pattern[];
   /** A null is skipped. */
   readonly lines: readonly (string | null)[];
-  /** `first-match` ends at the first match. `uncoloured` searches only the lines with ANSI escapes, without those. */
+  /**
+   * `first-match` ends at the first match. `uncoloured` searches the lines without their ANSI escapes. It yields only a
+   * hint, so it has a budget of its own, and its timeouts are not reported.
+   */
   readonly mode?: "first-match" | "uncoloured";
 }
 
@@ -57,7 +60,8 @@ export class Searcher {
   readonly #matchers = new Map<string, Matcher>();
 
   search({ patterns, lines: given, mode }: Search, limit: TimeLimit): Found {
-    const lines = mode === "uncoloured" ? given.map(uncoloured) : given;
+    const isHint = mode === "uncoloured";
+    const lines = isHint ? given.map(uncoloured) : given;
     const matches = new Map<number, Match>();
     const timedOut: Pattern[] = [];
     let searched = lines.length;
@@ -75,7 +79,7 @@ export class Searcher {
         }
         index = searched;
       };
-      if (!limit(id, lines, work)) timedOut.push(pattern);
+      if (!limit(isHint ? `${mode} ${id}` : id, lines, work) && !isHint) timedOut.push(pattern);
       searched = index;
     }
     return { matches, searched, timedOut };
@@ -83,7 +87,7 @@ export class Searcher {
 }
 
 function uncoloured(line: string | null): string | null {
-  return line?.includes("\x1b") ? stripVTControlCharacters(line) : null;
+  return line && stripVTControlCharacters(line);
 }
 
 function matcherOf({ key, source }: Pattern): Matcher {

@@ -22,6 +22,7 @@ export const INLINE: { readonly search: SearchLines; readonly onTimedOut: () => 
 };
 
 export function viewMatchOf(view: View, text: string): ViewMatch {
-  const searches = new LineSearches({ name: "w", view }, [{ text, process: null }]);
+  const wantsHint = { leads: false, view: true };
+  const searches = new LineSearches({ name: "w", view }, [{ text, process: null, wantsHint }]);
   return searches.matchedLines(searchInline(searches))[0]?.view as ViewMatch;
 }

@@ -34,7 +34,7 @@ export interface CommandOptions {
 /** All applications of a plan. `withCluster` owns them, and nothing runs until `start`. */
 export interface Applications {
   /** Names the instance that currently holds what the application's instances compete for. Default: none does. */
-  holderOf: (app: string) => string | null;
+  holderOf: (app: string) => Promise<string | null>;
   /**
    * Resolves when a fault on `instances` that began at `sinceNs` has lasted `until: lease-expired`. Rejects with the
    * reason if it cannot. The run's observer sets this and `holderOf`.
@@ -65,7 +65,7 @@ export interface Applications {
 /** The instances of one application as a role: a cluster of their own, with a link from each to every member. */
 export interface AppCluster extends LaunchedCluster {
   readonly app: App;
-  holder(): string | null;
+  holder(): Promise<string | null>;
   announceCompaction(instance: string, fault: string): void;
   trafficOf(instance: string): InstanceTraffic;
   /** The URL of the proxy on each of the instance's links, by member. */

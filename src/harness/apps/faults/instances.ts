@@ -74,9 +74,9 @@ export async function chooseInstance(
 ): Promise<string> {
   const { name: app, command, count } = cluster.app;
   const first = prng.below(count);
-  const attempt = (): string | null => {
+  const attempt = async (): Promise<string | null> => {
+    const wanted = choice === "holder" ? await cluster.holder() : `${app}-${choice}`;
     const { members } = cluster;
-    const wanted = choice === "holder" ? cluster.holder() : `${app}-${choice}`;
     const candidates = [...members.slice(first), ...members.slice(0, first)].filter(
       ({ name }) => choice === "random" || name === wanted,
     );

@@ -16,6 +16,8 @@ export interface Line {
   readonly text: string;
   /** What has printed the line. Null for a line of a probe. */
   readonly process: AppProcess | null;
+  /** For which settings it is still worth finding out whether colour codes keep the line from matching. */
+  readonly wantsHint: Readonly<Record<"leads" | "view", boolean>>;
 }
 
 interface Hinted {
@@ -71,14 +73,19 @@ export class LineSearches {
       const printed = textsOf((line) => line.process === process);
       this.#ready.set(process, add({ "ready.line": ready?.line }, { lines: printed, mode: "first-match" }));
     }
-    const reports = { lines: textsOf(({ process }) => probe === undefined || process === null) };
+    const isReport = ({ process }: Line): boolean => probe === undefined || process === null;
+    const reports = { lines: textsOf(isReport) };
+    const uncoloured = (setting: keyof Line["wantsHint"]): Omit<Search, "patterns"> => ({
+      lines: textsOf((line) => isReport(line) && line.wantsHint[setting] && line.text.includes("\x1b")),
+      mode: "uncoloured",
+    });
     const from = { "leads.from": leads?.from };
     const ofView = { "view.snapshot": view?.snapshot, "view.delete": view?.delete, "view.put": view?.put };
     this.#from = add(from, reports);
     this.#until = add({ "leads.until": leads?.until }, reports);
     this.#view = add(ofView, reports);
-    this.#uncolouredFrom = add(from, { ...reports, mode: "uncoloured" });
-    this.#uncolouredView = add(ofView, { ...reports, mode: "uncoloured" });
+    this.#uncolouredFrom = add(from, uncoloured("leads"));
+    this.#uncolouredView = add(ofView, uncoloured("view"));
   }
 
   /** `found` has a result for each of `searches`. */
@@ -95,21 +102,21 @@ export class LineSearches {
         const { groups = {} } = match;
         return (name) => (Object.hasOwn(groups, name) ? groups[name] : undefined) ?? fieldOf(object, name);
       };
-      const hintOf = (at: number | undefined): string | undefined => {
+      const hintOf = (at: number | undefined, uncoloured: number | undefined): string | undefined => {
         if (text === "{" && patternsOf(at).some(({ source }) => typeof source === "object"))
           return "the output has indented JSON, and an object must be on one line";
-        return matchOf(at) === undefined ? undefined : "a line would match without its colour codes";
+        return matchOf(uncoloured) === undefined ? undefined : "a line would match without its colour codes";
       };
       const leads = {
         from: fieldsOf(this.#from, "leads.from"),
         until: fieldsOf(this.#until, "leads.until"),
-        formatHint: hintOf(this.#uncolouredFrom),
+        formatHint: hintOf(this.#from, this.#uncolouredFrom),
       };
       const view = {
         snapshot: fieldsOf(this.#view, "view.snapshot"),
         delete: fieldsOf(this.#view, "view.delete"),
         put: fieldsOf(this.#view, "view.put"),
-        formatHint: hintOf(this.#uncolouredView),
+        formatHint: hintOf(this.#view, this.#uncolouredView),
       };
       return {
         text,

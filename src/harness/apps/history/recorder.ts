@@ -6,7 +6,7 @@ import type { Pattern } from "../../patterns/search.ts";
 import { type AppChecks, type AppRecord, RULES_REVISION } from "../model/checks.ts";
 import { Arrivals, type SearchLines } from "./arrivals.ts";
 import { type LineLimits, LineSplitter } from "./lines.ts";
-import type { AppProcess, Fields, LeadsMatch, MatchedLine } from "./matches.ts";
+import type { AppProcess, Fields, LeadsMatch, Line, MatchedLine } from "./matches.ts";
 import { detached, PrintedView, shortValue } from "./view.ts";
 
 export interface AppLimits extends LineLimits {
@@ -157,8 +157,9 @@ export class AppRecorder {
     });
   }
 
-  /** The instance that began its hold last, among those that are not frozen. */
-  get holder(): string | null {
+  /** The instance that began its hold last, among those that are not frozen, by all that has arrived so far. */
+  async holder(): Promise<string | null> {
+    await this.caughtUp();
     const open = [...this.#instances].flatMap(([name, { holds, isPaused }]) =>
       isPaused ? [] : [...holds.values()].map(({ sinceNs }) => ({ name, sinceNs })),
     );
@@ -188,7 +189,7 @@ export class AppRecorder {
 
   /** Calls `handle` with the present time, once all that has arrived so far has been recorded, and nothing later. */
   inOrder(handle: (atNs: number) => void): void {
-    this.#arrive([], null, () => handle(this.#atNs));
+    this.#arrive([], () => handle(this.#atNs));
   }
 
   /** Resolves when all that has arrived so far has been recorded. */
@@ -236,7 +237,7 @@ export class AppRecorder {
     const { splitter, process } = instance;
     const texts = [...splitter.split(chunk, this.#nowNs())];
     const whole = texts.filter((text) => text !== null);
-    this.#arrive(whole, process, (lines) => {
+    this.#arrive(this.#linesOf(whole, instance, process), (lines) => {
       if (this.#hasEnded) return;
       process.isReady ||= lines.some(({ isReady }) => isReady);
       let next = 0;
@@ -258,7 +259,8 @@ export class AppRecorder {
     const instance = this.#instance(name);
     const { startNs, code, output } = result;
     const isTooLong = Buffer.byteLength(output) > this.#limits.lineBytes;
-    this.#arrive(code === 0 && !isTooLong ? answerLines(output, this.#app) : [], null, (lines) => {
+    const texts = code === 0 && !isTooLong ? answerLines(output, this.#app) : [];
+    this.#arrive(this.#linesOf(texts, instance, null), (lines) => {
       // The answer may be that of a former process, and a frozen one cannot answer.
       const isOutdated = !instance.isRunning || startNs < instance.startedNs;
       if (this.#hasEnded || isOutdated || (code !== 0 && startNs <= instance.pausedNs)) return;
@@ -272,13 +274,18 @@ export class AppRecorder {
     this.inOrder(() => this.#end());
   }
 
-  #arrive(texts: readonly string[], process: AppProcess | null, handle: (lines: readonly MatchedLine[]) => void): void {
+  #linesOf(texts: readonly string[], { view }: Instance, process: AppProcess | null): readonly Line[] {
+    const wantsHint = { leads: this.#wantsHint(), view: view?.wantsHint === true };
+    return texts.map((text) => ({ text, process, wantsHint }));
+  }
+
+  #arrive(lines: readonly Line[], handle: (matched: readonly MatchedLine[]) => void): void {
     this.#arrivals.add({
       atNs: this.#nowNs(),
-      lines: texts.map((text) => ({ text, process })),
-      handle: (atNs, lines) => {
+      lines,
+      handle: (atNs, matched) => {
         this.#atNs = atNs;
-        handle(lines);
+        handle(matched);
       },
     });
   }
@@ -293,7 +300,7 @@ export class AppRecorder {
 
   /** A line that was not searched may have said anything, so it is like one that was discarded. */
   #readLine(name: string, instance: Instance, { text, leads, view }: MatchedLine): void {
-    if (view === null) this.#loseView(instance);
+    if (view === null) instance.view?.lose(this.#atNs);
     else instance.view?.read(view, this.#atNs);
     if (leads === null) this.#drop(name, instance);
     else this.#noteWhyNoHold(leads);
@@ -307,7 +314,7 @@ export class AppRecorder {
     instance.probeLines = new Set(shown);
     if (code === 0) instance.answeredNs = startNs;
     const ofView = lines.flatMap(({ view }) => view ?? []);
-    if (ofView.length < lines.length) this.#loseView(instance);
+    if (ofView.length < lines.length) instance.view?.lose(this.#atNs);
     else if (code === 0) instance.view?.readProbe(ofView, startNs, this.#atNs);
     const ofLeads = lines.flatMap(({ text, leads }) => (leads === null ? [] : { text, leads }));
     if (ofLeads.length < lines.length) this.#drop(name, instance);
@@ -331,8 +338,13 @@ export class AppRecorder {
     this.#hasEnded = true;
   }
 
+  /** Whether there has been neither a hold nor a reason for that. */
+  #wantsHint(): boolean {
+    return this.#transitions === 0 && this.#whyNoHold === undefined;
+  }
+
   #noteWhyNoHold({ from, until, formatHint }: LeadsMatch): void {
-    if (this.#transitions > 0 || this.#whyNoHold !== undefined) return;
+    if (!this.#wantsHint()) return;
     if (from === null) this.#whyNoHold = formatHint;
     else if (until !== null) this.#whyNoHold = "a line also matched `leads.until`, which takes precedence";
   }
@@ -416,12 +428,8 @@ export class AppRecorder {
   }
 
   #discard(name: string, instance: Instance): void {
-    this.#loseView(instance);
+    instance.view?.lose(this.#atNs);
     this.#drop(name, instance);
-  }
-
-  #loseView({ view }: Instance): void {
-    if (view !== null) view.isIncomplete = true;
   }
 
   #drop(name: string, instance: Instance): void {

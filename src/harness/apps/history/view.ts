@@ -59,6 +59,8 @@ export class PrintedView {
   readonly #touched = new Map<string, ViewedValue>();
   /** The plan has `view.delete`, and no line has matched it. */
   #isDeleteUnmatched: boolean;
+  /** The pattern that reports new keys, until a line has matched it. */
+  #unmatched: "put" | "snapshot" | null;
   #snapshotLacksEntries = false;
   #formatHint: string | undefined;
   readonly #prefix: string;
@@ -71,6 +73,12 @@ export class PrintedView {
     this.#prefix = view.prefix;
     this.#keysMax = keysMax;
     this.#isDeleteUnmatched = view.delete !== undefined;
+    this.#unmatched = view.put === undefined ? "snapshot" : "put";
+  }
+
+  /** Whether the format of the lines may be hiding keys, and no line has shown how. */
+  get wantsHint(): boolean {
+    return this.#unmatched !== null && this.#formatHint === undefined;
   }
 
   get(key: string): ViewedValue {
@@ -93,6 +101,12 @@ export class PrintedView {
     for (const line of lines) this.#apply(line, atNs);
     this.#report(atNs);
     this.#probedNs = startNs;
+  }
+
+  /** Call for output that was not read. The listener learns at once, because a later snapshot would hide the gap. */
+  lose(atNs: number): void {
+    this.isIncomplete = true;
+    this.listener?.reported([], atNs, this.knownUntilNs(atNs));
   }
 
   /** Call at each start and exit of the instance. */
@@ -134,7 +148,9 @@ export class PrintedView {
   }
 
   /** Returns whether the line is about the view. */
-  #apply({ snapshot, delete: deleted, put, formatHint }: ViewMatch, atNs: number): boolean {
+  #apply(line: ViewMatch, atNs: number): boolean {
+    const { snapshot, delete: deleted, put, formatHint } = line;
+    if (this.#unmatched !== null && line[this.#unmatched] !== null) this.#unmatched = null;
     if (snapshot !== null) {
       this.#clear();
       const entries = objectOf(snapshot("entries") ?? {});

@@ -50,7 +50,7 @@ async function runUntilSuccess(context: AppContext, invocation: Invocation, with
   }
 }
 
-/** Resolves when every instance is ready or the run is interrupted. Rejects with `LaunchError` after `withinMs`. */
+/** Resolves when every instance is ready or the run has to end. Rejects with `LaunchError` after `withinMs`. */
 export async function awaitReady(context: AppContext, ready: Ready): Promise<void> {
   const instances = instanceNames(context.app);
   const reasons = await Promise.all(instances.map((instance) => whyNeverReady(context, ready, instance)));
@@ -61,15 +61,18 @@ export async function awaitReady(context: AppContext, ready: Ready): Promise<voi
 }
 
 async function whyNeverReady(context: AppContext, ready: Ready, instance: string): Promise<string | null> {
-  const { recorder, clock, signal } = context;
+  const { recorder, journal, clock, signal } = context;
   const { command, withinMs: timeoutMs } = ready;
   if (command !== undefined) {
     const result = await runUntilSuccess(context, { instance, command, timeoutMs, purpose: "ready" }, timeoutMs);
     return result.code === 0 ? null : `\`ready.command\` ${redactOutput(failureText(result))}`;
   }
-  // After a timeout the run cannot pass, but its load may still find a violation.
   const isOver = (): boolean => recorder.isReady(instance) || recorder.hasTimedOut("ready");
-  if (await pollRecords(recorder, isOver, { clock, intervalMs: RETRY_MS, timeoutMs, signal })) return null;
+  if (await pollRecords(recorder, isOver, { clock, intervalMs: RETRY_MS, timeoutMs, signal })) {
+    // The load, the faults and `verify` would blame an instance that is still starting.
+    if (!recorder.isReady(instance)) journal.endEarly("pattern", `it is unknown whether ${instance} is ready`);
+    return null;
+  }
   const last = recordsOfKind(recorder.records, "line").findLast((line) => line.instance === instance);
   return `no line matched \`ready.line\`${last === undefined ? "" : `; the last was "${redactOutput(last.text)}"`}`;
 }
@@ -102,9 +105,12 @@ export async function runVerify(context: AppContext, { command, each, withinMs =
   const instances = instanceNames(app).slice(0, each ? undefined : 1);
   const restored = journal.events.find((event) => event.kind === "cluster-restored");
   const loss = restored && { environment: { FAULTLINE_LOST_REVISIONS: String(restored.lostRevisions) } };
+  // The waits for a holder and for the views give the application its time to recover, and a timeout cuts them short.
+  const blind = (["leads", "view"] as const).find((setting) => recorder.hasTimedOut(setting));
+  const skipped = blind && { code: null, output: `it was not started, because a pattern of \`${blind}\` timed out` };
   const verifying = instances.map(async (instance) => {
     const invocation = { instance, command, timeoutMs: VERIFY_TIMEOUT_MS, purpose: "verify", ...loss } as const;
-    const { code, output: whole } = await runUntilSuccess(context, invocation, withinMs);
+    const { code, output: whole } = skipped ?? (await runUntilSuccess(context, invocation, withinMs));
     const output = whole.slice(-VERIFY_OUTPUT_LENGTH).split("\n").map(displayText).join("\n");
     recorder.add({ kind: "verified", startNs, code, output, ...(each && { of: instance }) });
   });

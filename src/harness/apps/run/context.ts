@@ -9,7 +9,7 @@ export interface AppContext {
   readonly app: App;
   readonly recorder: AppRecorder;
   readonly apps: Pick<Applications, "run">;
-  readonly journal: Pick<Journal, "nowNs" | "note" | "events">;
+  readonly journal: Pick<Journal, "nowNs" | "note" | "events" | "endEarly">;
   readonly clock: Clock;
   /** Aborts when the run is interrupted or over. */
   readonly signal: AbortSignal;

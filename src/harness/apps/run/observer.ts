@@ -80,7 +80,7 @@ export class AppObserver {
       this.#examiners.set(app.name, examiner);
       void this.#watchKeys(app, 1);
     }
-    apps.holderOf = (app) => this.#recorders.get(app)?.holder ?? null;
+    apps.holderOf = (app) => (this.#recorders.get(app) as AppRecorder).holder();
     apps.outlastLease = (name, instances, sinceNs, signal) => {
       const { app } = apps.clusterOf(name);
       const recorder = this.#recorders.get(name) as AppRecorder;

@@ -32,7 +32,7 @@ interface AppSite {
   readonly options: LaunchOptions;
   readonly listeners: Listeners;
   emit(event: AppEvent): void;
-  holderOf(app: string): string | null;
+  holderOf(app: string): Promise<string | null>;
   /** Returns a function that says whether the advertised URLs have had a caller of unknown origin since now. */
   watchStrays(): () => boolean;
 }
@@ -170,7 +170,7 @@ export class RunningApp extends RoleCluster<Host> implements AppCluster {
     });
   }
 
-  holder(): string | null {
+  holder(): Promise<string | null> {
     return this.#site.holderOf(this.app.name);
   }
 

@@ -18,7 +18,7 @@ import type { FoundApp } from "./role.ts";
 import { dial } from "./transport.ts";
 
 export class AppDeployment implements Applications {
-  holderOf: (app: string) => string | null = () => null;
+  holderOf: (app: string) => Promise<string | null> = async () => null;
   outlastLease: Applications["outlastLease"] = () => Promise.reject(new Error("leases are observed only in a run"));
   awaitStepDown: Applications["awaitStepDown"] = () => Promise.resolve();
   readonly #listeners = new Listeners();

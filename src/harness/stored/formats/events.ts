@@ -228,7 +228,7 @@ export const EVENT: Format<StoredEvent> = format(
     }),
     event.extend({
       kind: z.literal("ended-early"),
-      cause: z.enum(["limit", "quota", "flag", ...STOP_CAUSES]),
+      cause: z.enum(["limit", "quota", "flag", "pattern", ...STOP_CAUSES]),
       reason: text,
     }),
     event.extend({ kind: z.literal("test-event"), text, endNs: number.optional() }),

@@ -1,6 +1,7 @@
 /** The records of an application whose lines are searched late, or not at all. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { LagMeter } from "../../../../src/harness/apps/history/lag.ts";
 import { APP_LIMITS, AppRecorder } from "../../../../src/harness/apps/history/recorder.ts";
 import { StoredKeys } from "../../../../src/harness/apps/history/stored-keys.ts";
@@ -81,7 +82,7 @@ test("records, readiness and lags do not depend on how late the lines are search
   );
 });
 
-test("a pattern that times out is reported once, and ends a hold without a claim about it", () => {
+test("a pattern that times out is reported once, and ends a hold without a claim about it", async () => {
   let isSlow = false;
   const { recorder, step, answerAll, timedOut, kinds } = delayed(
     (id, lines, work) => !(isSlow && id.includes("leads.until")) && UNLIMITED(id, lines, work),
@@ -94,7 +95,10 @@ test("a pattern that times out is reported once, and ends a hold without a claim
   answerAll();
   deepEqual(timedOut, ["leads.until"]);
   deepEqual(kinds(), ["acquired", "dropped", "line", "line", "dropped", "line"]);
-  deepEqual([recorder.holder, recorder.hasTimedOut("leads"), recorder.hasTimedOut("view")], [null, true, false]);
+  deepEqual(
+    [await recorder.holder(), recorder.hasTimedOut("leads"), recorder.hasTimedOut("view")],
+    [null, true, false],
+  );
   deepEqual([recorder.viewOf("a").get("k"), recorder.viewOf("a").isIncomplete], ["1", false]);
 });
 
@@ -109,14 +113,68 @@ test("an instance that is ready is not searched for `ready.line`", () => {
   equal(searches, 1);
 });
 
-test("a backlog beyond the limit is recorded as dropped, in order, and later lines count again", () => {
+const coloured = (text: string): string => `\x1b[1m${text}\n`;
+
+test("a search for a hint has a budget of its own, and its timeout is not reported", () => {
+  const ids = new Set<string>();
+  const { step, answerAll, timedOut, kinds } = delayed((id, lines, work) => {
+    if (lines.includes("slow")) ids.add(id);
+    return !ids.has(id) && UNLIMITED(id, lines, work);
+  });
+  for (const line of [coloured("slow"), "up\n"]) step("a", line);
+  answerAll();
+  deepEqual([ids.size, timedOut, kinds()], [2, [], ["line", "acquired"]]);
+});
+
+test("the searches for hints end with a hint, or with a match", () => {
+  for (const lines of [coloured("up") + coloured("k=1"), "up\nk=1\n"]) {
+    let searches = 0;
+    const { step, answerAll } = delayed((id, searched, work) => {
+      if (searched.includes("other")) searches++;
+      return UNLIMITED(id, searched, work);
+    });
+    for (const output of [coloured("other"), lines, coloured("other")]) {
+      step("a", output);
+      answerAll();
+    }
+    equal(searches, 2);
+  }
+});
+
+test("no lag is measured across a line that was not searched", () => {
+  let isSlow = false;
+  const { recorder, meter, step, answerAll } = delayed((id, lines, work) => !isSlow && UNLIMITED(id, lines, work));
+  for (const what of ["START", "PUT1", "k=1\n", "PUT2"]) step("a", what);
+  answerAll();
+  isSlow = true;
+  step("a", "k=2\n");
+  answerAll();
+  // An empty answer needs no search, and makes the view complete again.
+  recorder.viewOf("a").readProbe([], 9e9, 9e9);
+  meter.finish(10e9);
+  deepEqual([meter.lags.filter(({ startNs }) => startNs < 9e9), meter.isComplete], [[], false]);
+});
+
+test("a backlog beyond the limit is recorded as dropped, in order, and later lines count again", async () => {
   const { recorder, step, answerAll, kinds } = delayed(UNLIMITED, 250);
   for (const what of ["up\n", "EXIT", "down\n"]) step("a", what);
   deepEqual(kinds(), ["dropped", "line", "exited", "dropped", "line"]);
   equal(recorder.viewOf("a").isIncomplete, true);
   step("b", "up\n");
   answerAll();
-  deepEqual([kinds().slice(5), recorder.holder], [["acquired"], "b"]);
+  deepEqual([kinds().slice(5), await recorder.holder()], [["acquired"], "b"]);
+});
+
+test("the holder is named only after the lines that have arrived were searched", async () => {
+  const { recorder, step, answerAll } = delayed();
+  step("a", "up\n");
+  answerAll();
+  step("a", "down\n");
+  step("b", "up\n");
+  const holder = recorder.holder();
+  await nextTurn();
+  answerAll();
+  equal(await holder, "b");
 });
 
 test("a poll does not give up on a line that arrived in time and was searched late", async () => {

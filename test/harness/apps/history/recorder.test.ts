@@ -26,11 +26,11 @@ test("the tail of a discarded line is never taken for a line, and the next line 
   deepEqual(split(["a\nb\nc\nd\n", 0], ["next\n", 1]), ["a", "b", "c", null, "next"]);
 });
 
-test("the holder is the latest to acquire that is neither frozen nor gone", () => {
+test("the holder is the latest to acquire that is neither frozen nor gone", async () => {
   let nowNs = 0;
   const leads = { from: "^up", until: "^down", withinMs: 1, outputDelayMs: 0 };
   const recorder = new AppRecorder({ name: "w", leads }, { ...INLINE, nowNs: () => nowNs++ });
-  const holders = [
+  const steps = [
     () => recorder.output("a", Buffer.from("up\u001b[2J\n")),
     () => recorder.output("b", Buffer.from("up\n")),
     () => recorder.output("a", Buffer.from("up\n")),
@@ -38,10 +38,12 @@ test("the holder is the latest to acquire that is neither frozen nor gone", () =
     () => recorder.output("a", Buffer.from("down\nup")),
     () => recorder.add({ kind: "exited", instance: "a", code: 1, signal: null, planned: false }),
     () => recorder.add({ kind: "resumed", instance: "b" }),
-  ].map((step) => {
+  ];
+  const holders: (string | null)[] = [];
+  for (const step of steps) {
     step();
-    return recorder.holder;
-  });
+    holders.push(await recorder.holder());
+  }
   deepEqual(holders, ["a", "b", "b", "a", null, null, "b"]);
   equal((recorder.records[0] as { text: string }).text, "up [2J");
 });

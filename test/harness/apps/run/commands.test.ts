@@ -40,6 +40,16 @@ test("a plain `verify` runs once even if it fails, and says what it covered", as
   match(rig.check("app-verify").summary, /code 1, and ran only for w-n1 of 2 instances/);
 });
 
+test("`verify` is not run if a timeout has cut short the wait for a holder or for the views", async (t) => {
+  for (const slow of ["leads", "view"]) {
+    const rig = new Rig({ verify: ["v"] });
+    rig.answer = () => 1;
+    t.mock.method(rig.recorder, "hasTimedOut", (setting: string) => setting === slow);
+    await rig.time.run(examinerOf(rig).verify());
+    deepEqual([rig.commands, gist(rig.check("app-verify"))], [[], "missing-data"]);
+  }
+});
+
 test("`verify` can run for each instance, and wait up to its limit", async () => {
   const answer: Rig["answer"] = (instance, seconds) => (instance === FIRST || seconds >= 3 ? "" : 1);
   const once = await verified({ command: ["v"], each: true }, answer);

@@ -42,7 +42,7 @@ export class Rig {
       recorder: this.recorder,
       clock: time.clock,
       signal: new AbortController().signal,
-      journal: { nowNs, events: this.events, note: () => undefined },
+      journal: { nowNs, events: this.events, note: () => undefined, endEarly: () => undefined },
       apps: {
         run: async (_app, _argv, _signal, { instance }) => {
           this.commands.push(instance);
