@@ -21,6 +21,7 @@ import { packRun } from "../../src/harness/reproduce/pack/pack.ts";
 import { exitCodeOfError } from "../../src/harness/run/error.ts";
 import { checkRunFolder, concludeIfKilled } from "../../src/harness/run/layouts.ts";
 import { RUN_FILES, writeAccount, writeAppRecords, writeServer } from "../../src/harness/stored/run-files.ts";
+import { readSuiteHistory } from "../../src/harness/stored/suite-history.ts";
 import { mergeFolders } from "../../src/harness/suite/folder/merge-folders.ts";
 import { partitionedRun, S, writeRun } from "../harness/report/partitioned-run.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "../harness/suite/fake-runner.ts";
@@ -148,7 +149,7 @@ function readersOfRun(folder: string): Commands {
     report: () => writeReport(folder),
     "report --csv": () => writeCsv(folder),
     "report A B": () => writePair(folder, folder),
-    "report REPORTS": () => writeDashboard(dirname(folder)),
+    "report REPORTS": () => writeDashboard(dirname(folder), readSuiteHistory),
     pack: async () => replaceFile(join(folder, "pack.yaml"), await packRun(folder, false, () => undefined)),
     check: () => checkRunFolder(folder, BUILT_IN),
   };
@@ -246,8 +247,8 @@ test("a suite folder cannot make merge, report, hunt or suite leave it", async (
   const counts = { runs: 1, ingredients: { [MARKER]: 1 } };
   writeFindings(findings, { format: 1, ...counts, failures: { [MARKER]: counts } });
   const fields = await tryEveryChange(fake.reports, {
-    merge: () => mergeFolders([fake.reports], join(fake.reports, "merged"), Number.MAX_SAFE_INTEGER),
-    report: () => writeDashboard(fake.reports),
+    merge: () => mergeFolders([fake.reports], join(fake.reports, "merged"), Number.MAX_SAFE_INTEGER, readSuiteHistory),
+    report: () => writeDashboard(fake.reports, readSuiteHistory),
     // The same failure again makes retention delete the stored one.
     suite: () => fake.run(suite, failure),
     "hunt --findings": () => writeFindings(findings, { ...readFindings(findings), runs: 2 }),

@@ -18,14 +18,14 @@ import { standardSuiteRun } from "./upgrade/spellings.ts";
 /** The suite history: one line per suite run, oldest first, next to the folders of the runs. */
 export const SUITE_HISTORY_FILE = "history.jsonl";
 
-/** The number of the latest suite runs that are kept whole: over two years of nightly runs. Older ones are abridged. */
-export const WHOLE_RUNS_MAX = 800;
+/** The latest suite runs that are kept whole, and shown: over two years of `suite nightly`. Older ones are abridged. */
+export const WHOLE_MAX: Readonly<Record<"runs" | "bytes", number>> = { runs: 800, bytes: 50 * 2 ** 20 };
 /** Only this much of the end of a history is read, which bounds the time: over 25 years of `suite nightly`. */
 const READ_MAX = { bytes: 512 * 2 ** 20, lines: 1_000_000 } as const;
 /** The reading also ends before it fills a small heap. V8 keeps up to 96 MiB of the heap's limit for new objects. */
 const HEAP_MAX_BYTES = 0.8 * Math.max(HEAP_BYTES - 96 * 2 ** 20, HEAP_BYTES / 3);
-/** The heap that a whole suite run takes, as measured, for each byte of its line. */
-const HEAP_PER_BYTE = 1.4;
+/** The heap for each byte of a whole suite run's line, as measured: 1.4 for the run, and the rest for the dashboard. */
+const HEAP_PER_BYTE = 3;
 const LINE_MAX_BYTES = 64 << 20;
 const COMPILED_FROM_LINES = 50;
 const LISTED_LINES_MAX = 1000;
@@ -33,18 +33,24 @@ const LISTED_LINES_MAX = 1000;
 const END_BYTES = 4096;
 const NEWLINE = 0x0a;
 
-interface SuiteHistory {
-  /** Oldest first. Those before the last `WHOLE_RUNS_MAX` may be abridged. */
+export interface SuiteHistory {
+  /** Oldest first. */
   readonly suiteRuns: readonly SuiteRun[];
+  /** The number of the oldest `suiteRuns` that are beyond `WHOLE_MAX`, and may be abridged. Absent if it is 0. */
+  readonly abridgedRuns?: number;
   /** Line numbers of unreadable lines: torn by a crash, damaged, or in a newer format. They stay in the file. */
   readonly unreadableLines: readonly number[];
   /** The number of the oldest lines that are beyond `READ_MAX` or `HEAP_MAX_BYTES`. Absent if there are none. */
   readonly ignoredLines?: number;
+  /** Set if a larger heap would have held more of the ignored lines. */
+  readonly isCutByHeap?: true;
 }
 
 /** What has been read of a file. */
 interface Reading {
   readonly history: SuiteHistory;
+  /** The lengths of the lines of the suite runs within `WHOLE_MAX`, newest first. */
+  readonly wholeLengths: readonly number[];
   readonly size: number;
   readonly newlines: number;
   readonly end: Buffer;
@@ -52,6 +58,7 @@ interface Reading {
 
 const NOTHING_READ: Reading = {
   history: { suiteRuns: [], unreadableLines: [] },
+  wholeLengths: [],
   size: 0,
   newlines: 0,
   end: Buffer.alloc(0),
@@ -119,15 +126,19 @@ function readOn(reportsDir: string, earlier: Reading): Reading {
   }
 }
 
-/** Reads backwards, because the number of later suite runs decides how much of one is kept. */
+/** Reads backwards, because the later suite runs decide how much of one is kept. */
 function withLinesUpTo(size: number, file: number, earlier: Reading): Reading {
   const abridger = new Abridger();
   const newestFirst: SuiteRun[] = [];
   const unreadableFromEnd: number[] = [];
-  let [lines, heapBytes, ignoredLines] = [0, 0, earlier.history.ignoredLines ?? 0];
+  const whole = new WholeRuns();
+  let { ignoredLines = 0, isCutByHeap } = earlier.history;
+  let [lines, heapBytes] = [0, 0];
   for (const { bytes, start } of linesFromEnd(file, earlier.size, size, LINE_MAX_BYTES)) {
     const fromEnd = lines++;
-    if (size - start > READ_MAX.bytes || lines > READ_MAX.lines || heapBytes > HEAP_MAX_BYTES) {
+    const isBeyondLimits = size - start > READ_MAX.bytes || lines > READ_MAX.lines;
+    if (isBeyondLimits || heapBytes > HEAP_MAX_BYTES) {
+      if (!isBeyondLimits) isCutByHeap = true;
       ignoredLines++;
       continue;
     }
@@ -138,18 +149,37 @@ function withLinesUpTo(size: number, file: number, earlier: Reading): Reading {
       unreadableFromEnd.push(fromEnd);
       continue;
     }
-    const isWhole = newestFirst.length < WHOLE_RUNS_MAX;
+    const isWhole = whole.admit(line.length);
     newestFirst.push(isWhole ? suiteRun : abridger.abridge(suiteRun));
     heapBytes += isWhole ? HEAP_PER_BYTE * line.length : abridgedBytes(suiteRun);
   }
   const lastLine = earlier.newlines + lines;
-  const { suiteRuns, unreadableLines } = earlier.history;
+  for (const length of earlier.wholeLengths) whole.admit(length);
+  const { unreadableLines } = earlier.history;
+  const suiteRuns = earlier.history.suiteRuns.concat(newestFirst.reverse());
+  const abridgedRuns = suiteRuns.length - whole.lengths.length;
   const history = {
-    suiteRuns: suiteRuns.concat(newestFirst.reverse()),
+    suiteRuns,
+    ...(abridgedRuns > 0 && { abridgedRuns }),
     unreadableLines: unreadableLines.concat(unreadableFromEnd.reverse().map((fromEnd) => lastLine - fromEnd)),
     ...(ignoredLines > 0 && { ignoredLines }),
+    ...(isCutByHeap && { isCutByHeap }),
   };
-  return { history, size, newlines: lastLine - 1, end: endOf(file, size) };
+  return { history, wholeLengths: whole.lengths, size, newlines: lastLine - 1, end: endOf(file, size) };
+}
+
+/** Selects the suite runs within `WHOLE_MAX`, which are offered newest first. The newest is whole at any size. */
+class WholeRuns {
+  readonly lengths: number[] = [];
+  #offeredBytes = 0;
+
+  admit(lineLength: number): boolean {
+    this.#offeredBytes += lineLength;
+    const { length } = this.lengths;
+    const isWhole = length === 0 || (length < WHOLE_MAX.runs && this.#offeredBytes <= WHOLE_MAX.bytes);
+    if (isWhole) this.lengths.push(lineLength);
+    return isWhole;
+  }
 }
 
 let compiledFormat: z.ZodType<SuiteRun> | undefined;
@@ -170,16 +200,19 @@ function isWithinLine(bytes: Buffer): boolean {
 }
 
 /** A sentence for each kind of line that the history lacks. */
-export function omissionTexts({ unreadableLines, ignoredLines }: SuiteHistory): readonly string[] {
-  const limits = `${READ_MAX.bytes / 2 ** 20} MiB and ${formatCount(READ_MAX.lines)} lines`;
+export function omissionTexts(history: SuiteHistory): readonly string[] {
+  const { unreadableLines, ignoredLines } = history;
   return [
     ...(unreadableLines.length === 0 ? [] : [skippedLinesText(unreadableLines)]),
-    ...(ignoredLines === undefined
-      ? []
-      : [
-          `Ignored ${SUITE_HISTORY_FILE} up to line ${ignoredLines}, because at most its last ${limits} are read, and only as much as fits into Node's heap.`,
-        ]),
+    ...(ignoredLines === undefined ? [] : [ignoredLinesText(history)]),
   ];
+}
+
+/** For a history that has `ignoredLines`. */
+export function ignoredLinesText({ ignoredLines, isCutByHeap }: SuiteHistory): string {
+  const limits = `${READ_MAX.bytes / 2 ** 20} MiB and ${formatCount(READ_MAX.lines)} lines`;
+  const reason = isCutByHeap ? "no more of it fits into Node's heap" : `at most its last ${limits} are read`;
+  return `Ignored ${SUITE_HISTORY_FILE} up to line ${ignoredLines}, because ${reason}.`;
 }
 
 export function skippedLinesText(unreadableLines: readonly number[]): string {

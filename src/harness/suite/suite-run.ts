@@ -12,7 +12,7 @@ import { resultOf, Series } from "../run/series/series.ts";
 import { removeConfined, requireConfined } from "../stored/confined-path.ts";
 import { DASHBOARD_FILE } from "../stored/reports-folder.ts";
 import { RUN_FILES } from "../stored/run-files.ts";
-import { appendSuiteRun, readSuiteHistory } from "../stored/suite-history.ts";
+import { appendSuiteRun } from "../stored/suite-history.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import type { Entry, Part } from "./entry.ts";
 import { writeCarryOver } from "./folder/carry-over.ts";
@@ -26,6 +26,7 @@ import { withPreviousFailures } from "./previous/previous-failures.ts";
 import { referenceProbeName } from "./reference.ts";
 import { historyEvidence, missedAgainstBaseline } from "./result/against-history.ts";
 import { historyEntries, OUT_OF_TIME } from "./result/history-entries.ts";
+import { omissionEvidence } from "./result/omissions.ts";
 import {
   CONCESSION_SUBJECT,
   type DecidedSuiteRun,
@@ -76,11 +77,14 @@ export async function concludeSuiteRun(
   evidence: readonly Evidence[],
 ): Promise<DecidedSuiteRun> {
   const { reportsDir, baselineDir = reportsDir, interruption, suite, shard, progress, repositories } = options;
-  const { readHistory = readSuiteHistory } = options;
+  const { readHistory } = options;
   const { by } = interruption;
   // A shard is not compared with the history here; `merge` does that for all shards together.
-  const history = by !== null || shard.of > 1 ? null : readHistory(baselineDir).suiteRuns;
-  const ofHistory = history === null ? [] : historyEvidence(current, current.gate, history);
+  const history = by !== null || shard.of > 1 ? null : readHistory(baselineDir);
+  const ofHistory =
+    history === null
+      ? []
+      : [...historyEvidence(current, current.gate, history.suiteRuns), ...omissionEvidence(history, current.gate)];
   const conceded = (suite.concessions ?? []).map(
     (summary): Evidence => ({ subject: CONCESSION_SUBJECT, kind: "warning", summary }),
   );
@@ -92,7 +96,8 @@ export async function concludeSuiteRun(
     ...ofHistory,
   ];
   const decided = decideSuiteRun(current, expected, all);
-  const suiteRun = by === null && repositories ? await withCommits(decided, history, repositories) : decided;
+  const suiteRun =
+    by === null && repositories ? await withCommits(decided, history?.suiteRuns ?? null, repositories) : decided;
   try {
     if (by === null) {
       appendSuiteRun(reportsDir, suiteRun);
@@ -171,7 +176,7 @@ export class SuiteRunner {
       followsRenames: true,
       ...(expected.length > 0 && { expected }),
     };
-    const { reportsDir, baselineDir = reportsDir, readHistory = readSuiteHistory } = options;
+    const { reportsDir, baselineDir = reportsDir, readHistory } = options;
     this.#history = readHistory(baselineDir).suiteRuns;
     this.#opened = opened;
     this.#attempts = [...opened.attempts];

@@ -21,6 +21,7 @@ import type { ResultDocument } from "../../../src/harness/report/document/result
 import type { RunResult } from "../../../src/harness/run/options.ts";
 import { repeatRuns } from "../../../src/harness/run/series/repeat.ts";
 import { saveResult } from "../../../src/harness/run/series/save-result.ts";
+import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import { suiteRunResult } from "../../../src/harness/suite/result/outputs.ts";
 import { queue, type Store, simulate } from "../../harness/bench/capacity/simulated.ts";
 import {
@@ -56,7 +57,12 @@ async function suite(results: Readonly<Record<string, ScriptedResult>>): Promise
   try {
     const suiteRun = await runner.run(await suiteOf(text), (name) => results[name] ?? {});
     const machine = { cpu: "a CPU", cores: 2, node: "v20.19.0", filesystem: "ext4", probes: [] };
-    return suiteRunResult({ ...suiteRun, machine, digest: "0123456789abcdef", tookMs: 90_000 }, "reports");
+    return suiteRunResult(
+      { ...suiteRun, machine, digest: "0123456789abcdef", tookMs: 90_000 },
+      "reports",
+      "reports",
+      readSuiteHistory,
+    );
   } finally {
     runner.remove();
   }

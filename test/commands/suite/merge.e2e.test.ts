@@ -1,12 +1,12 @@
 /** `faultline merge` combines the results and report folders of several shards into one suite run. */
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "../../harness/suite/fake-runner.ts";
-import { faultline } from "../../support/faultline.ts";
+import { Faultline, faultline } from "../../support/faultline.ts";
 import { faultlineInProcess } from "../../support/in-process.ts";
 
 const BROKEN: ScriptedResult = { exitCode: 2, headline: "A read was stale", broken: ["linearizable"] };
@@ -63,4 +63,21 @@ test("an older result does not stand in for a shard whose latest run was interru
   const { code, stdout } = await faultline("merge", fake.reports, "--out", join(fake.reports, "merged"));
   assert.equal(code, 3);
   assert.match(stdout, /^INCONCLUSIVE .* is stale: the later run \S+ has not finished/m);
+});
+
+test("a suite that fails on regressions has no verdict if its history does not fit into the heap", async (t) => {
+  const [fake, merged] = [fakeSuiteRunner(t), fakeSuiteRunner(t)];
+  fake.startMs = Date.now();
+  const suite = await suiteOf("name: own\nbudget: 10m\nmustFail: null\nmetrics: [put.steady.p99]\nplans: [steady]\n");
+  const figures = [{ name: "put.steady.p99", value: 5e6, unit: "ns", better: "lower" }] as const;
+  const earlier = await fake.run(suite, () => ({ figures }));
+  // The heap that a suite run needs is estimated from the length of its line, which spaces add to cheaply.
+  const history = `${JSON.stringify(earlier).padEnd(2 ** 20)}\n`.repeat(30);
+  writeFileSync(join(merged.reports, "history.jsonl"), history);
+  const args = ["merge", fake.reports, "--out", merged.reports, "--json"];
+  const { code, stdout, stderr } = await new Faultline(args, ["--max-old-space-size=64"]).ended;
+  assert.equal(code, 3, stderr);
+  const [reason, ...others] = (JSON.parse(stdout) as SuiteRun).outcome?.reasons ?? [];
+  assert.deepEqual([reason?.subject, reason?.cause, others], ["history", "not-comparable", []]);
+  assert.match(reason?.summary ?? "", /^Ignored history.jsonl up to line \d+, because .* Node's heap/);
 });

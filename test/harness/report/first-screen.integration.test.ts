@@ -9,7 +9,7 @@ import { writeDashboard } from "../../../src/harness/report/dashboard/write.ts";
 import { resultPage } from "../../../src/harness/report/document/page.ts";
 import { writePair } from "../../../src/harness/report/pair/write.ts";
 import { writeReport } from "../../../src/harness/report/run/write.ts";
-import { SUITE_HISTORY_FILE } from "../../../src/harness/stored/suite-history.ts";
+import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../../src/harness/stored/suite-history.ts";
 import { RESULTS } from "../../commands/golden/results.ts";
 import { VERDICTS } from "../../commands/golden/screens.ts";
 import { chromiumPath, Page } from "../../support/chromium.ts";
@@ -53,7 +53,7 @@ async function hunt(findings: number): Promise<string> {
 async function dashboard(days: number): Promise<string> {
   const history = generatedHistory({ length: 60, plans: 3, metrics: 6, seed: 7, failures: 0 }).slice(0, days);
   writeFileSync(join(folder, SUITE_HISTORY_FILE), history.map((one) => `${JSON.stringify(one)}\n`).join(""));
-  return writeDashboard(folder);
+  return writeDashboard(folder, readSuiteHistory);
 }
 
 const PAGES: readonly (readonly [title: string, proof: string, write: () => Promise<string>])[] = [

@@ -7,6 +7,7 @@ import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { resultMarkdown } from "../../../src/harness/report/document/markdown.ts";
 import { TargetNames } from "../../../src/harness/report/text/target-names.ts";
 import { addSecrets } from "../../../src/harness/secrets/known.ts";
+import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import { suiteRunResult } from "../../../src/harness/suite/result/outputs.ts";
 import { fakeSuiteRunner, suiteOf } from "../suite/fake-runner.ts";
 
@@ -55,7 +56,7 @@ test("a suite's outputs give each path once besides their commands, and its JSON
   );
   const undecided = { exitCode: 3, headline: `${NEW} against ${OLD}` };
   const suiteRun = await fake.run(suite, (run) => (run.startsWith("compare") ? undecided : {}));
-  const document = suiteRunResult(suiteRun, fake.reports);
+  const document = suiteRunResult(suiteRun, fake.reports, fake.reports, readSuiteHistory);
   const dashboard = readFileSync(join(fake.reports, "index.html"), "utf8");
   const command = `faultline compare ${OLD} ${NEW}`;
   for (const output of [terminalText(document), resultMarkdown(document), dashboard]) {

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
+import { writeDashboard } from "../../../src/harness/report/dashboard/write.ts";
 import { refuseForeignFiles } from "../../../src/harness/stored/reports-folder.ts";
 import {
   appendSuiteRun,
@@ -136,4 +137,16 @@ test("a history that is too long for a string is still recognized, appended to a
   refuseForeignFiles(reports);
   appendSuiteRun(reports, suiteRunOf("new"));
   assert.deepEqual(readSuiteHistory(reports), { suiteRuns: [suiteRunOf("new")], unreadableLines: [], ignoredLines: 2 });
+});
+
+test("the dashboard shows only the last 50 MiB of suite runs, also of those appended since the first read", (t) => {
+  // Spaces make a line long, but not the page.
+  const padded = (id: string): string => `${lineOf(id).padEnd(17 * 2 ** 20)}\n`;
+  const [reports, file] = reportsWith(t, `${lineOf("short")}\n${padded("one")}${padded("two")}`);
+  const read = incrementalReader();
+  assert.equal(read(reports).abridgedRuns, undefined);
+  appendFileSync(file, padded("three"));
+  assert.deepEqual([read(reports).abridgedRuns, readSuiteHistory(reports).abridgedRuns], [2, 2]);
+  const page = readFileSync(writeDashboard(reports, read), "utf8");
+  assert.match(page, /2 older suite runs are not shown, because the page has room for only the last 2;/);
 });

@@ -8,6 +8,7 @@ import type { StopSignal } from "../../../src/harness/model/events.ts";
 import { ABOUT_RUN, about, classified, type Evidence, kindOfExitCode } from "../../../src/harness/model/outcome.ts";
 import type { Shard } from "../../../src/harness/model/suite-run.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { incrementalReader } from "../../../src/harness/stored/suite-history.ts";
 import type { Attempt } from "../../../src/harness/suite/attempt.ts";
 import { parseSuite } from "../../../src/harness/suite/file/parse.ts";
 import { withFittedEntries } from "../../../src/harness/suite/fit/fitted-entries.ts";
@@ -94,6 +95,7 @@ export class FakeSuiteRunner {
       startOver,
       version,
       program: "faultline",
+      readHistory: incrementalReader(),
       environment: {},
       repositories: this.repositories,
       progress: {

@@ -17,7 +17,11 @@ const [old, newer] = readSuiteHistory(FOLDER).suiteRuns as [SuiteRun, SuiteRun];
 test("the dashboard shows every stored suite run", (t) => {
   const { reports } = fakeSuiteRunner(t);
   cpSync(FOLDER, reports, { recursive: true });
-  assert.equal(readFileSync(writeDashboard(reports), "utf8").split('<li><span class="badge valid">PASS').length - 1, 2);
+  assert.equal(
+    readFileSync(writeDashboard(reports, readSuiteHistory), "utf8").split('<li><span class="badge valid">PASS').length -
+      1,
+    2,
+  );
 });
 
 test("old values are a baseline, also under a metric's older name", () => {

@@ -321,7 +321,10 @@ describe("a suite", () => {
       version: "1",
       program: "faultline",
     };
-    const suiteRun = await runSuiteInPods({ ...job.context, ...fixed, suite, reportsDir, shard, sharesNodes }, job);
+    const suiteRun = await runSuiteInPods(
+      { ...job.context, ...fixed, readHistory: readSuiteHistory, suite, reportsDir, shard, sharesNodes },
+      job,
+    );
     return { suite, suiteRun, ran, job, reportsDir };
   }
 
@@ -367,7 +370,7 @@ describe("a suite", () => {
       assert.deepEqual([sorted(ran.map(({ seed }) => seed)), job.needs?.isExclusive], [sorted(local), false]);
       folders.push(reportsDir);
     }
-    assert.equal(mergeFolders(folders, newFolder(), Infinity).exitCode, 0);
+    assert.equal(mergeFolders(folders, newFolder(), Infinity, readSuiteHistory).exitCode, 0);
   });
 
   test("retries a stalled run in its pod, and `merge` copies the report of each attempt", async () => {
@@ -380,7 +383,7 @@ describe("a suite", () => {
     );
     assert.deepEqual([ran.length, new Set(ran.map(({ seed }) => seed)).size], [9, 6]);
     const out = newFolder();
-    const { exitCode, runs } = mergeFolders([reportsDir], out, Infinity);
+    const { exitCode, runs } = mergeFolders([reportsDir], out, Infinity, readSuiteHistory);
     const reports = runs.flatMap(({ superseded = [] }) =>
       superseded.map(({ report }) => readFileSync(join(out, report ?? ""), "utf8")),
     );

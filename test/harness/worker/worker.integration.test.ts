@@ -9,6 +9,7 @@ import { after, test } from "node:test";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { PACKAGE_FOLDER } from "../../../src/harness/host/package.ts";
 import { BUILT_IN as registry } from "../../../src/harness/registry.ts";
+import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import { loadSuite } from "../../../src/harness/suite/load.ts";
 import { runSuiteInPods } from "../../../src/harness/suite/run/fan-out.ts";
 import { UNSHARDED } from "../../../src/harness/suite/start/shard.ts";
@@ -72,7 +73,10 @@ async function runInWorker(file: string, onStart: () => void = () => undefined) 
   const { progress, interruption } = new FakeContext();
   const fixed = { seed: 1, randomSeed: () => 1, now: () => new Date(), startOver: true, version: "1", program: "mine" };
   const options = { suite, reportsDir: join(root, "reports"), shard: UNSHARDED, sharesNodes: false };
-  return await runSuiteInPods({ ...fixed, ...options, progress, interruption, environment: {} }, localJob(onStart));
+  return await runSuiteInPods(
+    { ...fixed, ...options, readHistory: readSuiteHistory, progress, interruption, environment: {} },
+    localJob(onStart),
+  );
 }
 
 test("a worker runs the user's plan with its plugin from its own copies, and the failed run's folder arrives", async () => {

@@ -39,7 +39,7 @@ interface DashboardInput {
   readonly folder: string;
   /** The suite runs to show, oldest first. */
   readonly suiteRuns: readonly SuiteRun[];
-  /** The whole history as it is stored, from which the baselines are computed. */
+  /** All suite runs that were read, from which the baselines are computed. Those not shown may be abridged. */
   readonly history: readonly SuiteRun[];
   /** Warnings about parts of the history that the dashboard omits. */
   readonly missing: readonly string[];

@@ -9,13 +9,7 @@ import { findConfined } from "../../stored/confined-path.ts";
 import { addSecretsOfRun } from "../../stored/quoted-secrets.ts";
 import { DASHBOARD_FILE } from "../../stored/reports-folder.ts";
 import { RunFileError } from "../../stored/run-file-error.ts";
-import {
-  omissionTexts,
-  readSuiteHistory,
-  SUITE_HISTORY_FILE,
-  type SuiteHistoryReader,
-  WHOLE_RUNS_MAX,
-} from "../../stored/suite-history.ts";
+import { omissionTexts, SUITE_HISTORY_FILE, type SuiteHistoryReader, WHOLE_MAX } from "../../stored/suite-history.ts";
 import { linkPages } from "./back-links.ts";
 import { findOtherRuns, otherRunsList } from "./other-runs.ts";
 import { dashboardPage } from "./page.ts";
@@ -24,27 +18,24 @@ import { dashboardPage } from "./page.ts";
  * Writes index.html from the suite history and the runs in `reportsDir`, and links the suite runs' pages to it. Returns
  * its path. `running` is the folder of a suite run that is not in the history yet. Throws system errors.
  */
-export function writeDashboard(
-  reportsDir: string,
-  readHistory: SuiteHistoryReader = readSuiteHistory,
-  running?: string,
-): string {
+export function writeDashboard(reportsDir: string, readHistory: SuiteHistoryReader, running?: string): string {
   const stored = readHistory(reportsDir);
-  for (const suiteRun of stored.suiteRuns.slice(-WHOLE_RUNS_MAX)) addSecretsOfFailures(reportsDir, suiteRun);
+  const { abridgedRuns = 0 } = stored;
+  for (const suiteRun of stored.suiteRuns.slice(abridgedRuns)) addSecretsOfFailures(reportsDir, suiteRun);
   const history = redact(stored);
-  const suiteRuns = history.suiteRuns.slice(-WHOLE_RUNS_MAX);
+  const suiteRuns = history.suiteRuns.slice(abridgedRuns);
   const attempts = suiteRuns.flatMap(({ runs }) =>
     runs.flatMap((run) => [run, ...(run.superseded ?? []), ...(run.previous?.runs ?? [])]),
   );
   const reports = attempts.flatMap(({ report }) => report ?? []);
   const links = new Set(reports.filter((report) => findConfined(reportsDir, report, "file") !== null));
+  const bySize =
+    suiteRuns.length < WHOLE_MAX.runs ? `, because the page has room for only the last ${suiteRuns.length}` : "";
   const missing = [
     ...omissionTexts(history),
-    ...(history.suiteRuns.length === suiteRuns.length
+    ...(abridgedRuns === 0
       ? []
-      : [
-          `${history.suiteRuns.length - suiteRuns.length} older suite runs are not shown; they remain in ${SUITE_HISTORY_FILE}.`,
-        ]),
+      : [`${abridgedRuns} older suite runs are not shown${bySize}; they remain in ${SUITE_HISTORY_FILE}.`]),
   ];
   const others = otherRunsList(
     reportsDir,

@@ -12,12 +12,12 @@ import { filesIn, findConfined, requireConfined } from "../../stored/confined-pa
 import { refuseForeignFiles } from "../../stored/reports-folder.ts";
 import {
   appendSuiteRun,
-  incrementalReader,
   readSuiteHistory,
   type SuiteHistoryReader,
   skippedLinesText,
 } from "../../stored/suite-history.ts";
 import { mergeShards } from "../result/merge.ts";
+import { omissionEvidence } from "../result/omissions.ts";
 import { type DecidedSuiteRun, storageEvidence } from "../result/outcome.ts";
 import { writeCarryOver } from "./carry-over.ts";
 import { readJournals } from "./journal.ts";
@@ -31,7 +31,7 @@ export function mergeFolders(
   folders: readonly string[],
   out: string,
   maxAgeMs: number,
-  readHistory: SuiteHistoryReader = incrementalReader(),
+  readHistory: SuiteHistoryReader,
 ): DecidedSuiteRun {
   const found = folders.map((folder) => ({ folder, last: lastSuiteRun(folder) }));
   const [first] = found as [(typeof found)[number]];
@@ -43,7 +43,9 @@ export function mergeFolders(
   }
   checkReportsDir(out);
   refuseForeignFiles(out);
-  const context = { now: new Date(), maxAgeMs, history: readHistory(out).suiteRuns };
+  const history = readHistory(out);
+  const context = { now: new Date(), maxAgeMs, history: history.suiteRuns };
+  const omissions = omissionEvidence(history, first.last.gate);
   const shards = found.map(({ folder, last }) => ({
     folder,
     suiteRun: last,
@@ -65,14 +67,17 @@ export function mergeFolders(
         copyInto(out, join(into, relative(join(folder, suiteRun.night), page)), page);
       return { ...shard, suiteRun: { ...suiteRun, runs } };
     });
-    const merged = mergeShards(copied, { ...context, name });
+    const merged = mergeShards(copied, { ...context, name }, omissions);
     appendSuiteRun(out, merged);
     writeDashboard(out, readHistory);
     writeCarryOver(out, readHistory);
     return merged;
   } catch (error) {
     if (exitCodeOfError(error) !== EXIT.environment) throw error;
-    const unstored = mergeShards(shards, { ...context, name: first.last.night }, [storageEvidence(error as Error)]);
+    const unstored = mergeShards(shards, { ...context, name: first.last.night }, [
+      ...omissions,
+      storageEvidence(error as Error),
+    ]);
     return { ...unstored, runs: unstored.runs.map((run) => ({ ...run, report: null })) };
   }
 }

@@ -40,7 +40,7 @@ import { targetsOfSuiteRun } from "../../report/text/target-names.ts";
 import { uploadedPack, uploadedPacksIn } from "../../run/pack/file.ts";
 import { DASHBOARD_FILE } from "../../stored/reports-folder.ts";
 import { RunFileError } from "../../stored/run-file-error.ts";
-import { readSuiteHistory, SUITE_HISTORY_FILE, type SuiteHistoryReader } from "../../stored/suite-history.ts";
+import { SUITE_HISTORY_FILE, type SuiteHistoryReader } from "../../stored/suite-history.ts";
 import { deviationSteps } from "./accepting.ts";
 import { continuationsIn, replacedTargetsIn } from "./against-history.ts";
 import { countsText, type DecidedSuiteRun, outcomeOfEntry } from "./outcome.ts";
@@ -52,8 +52,8 @@ const MARKDOWN_ROWS_MAX = 200;
 export function suiteRunResult(
   suiteRun: DecidedSuiteRun,
   reportsDir: string,
-  baselineDir: string = reportsDir,
-  readHistory: SuiteHistoryReader = readSuiteHistory,
+  baselineDir: string,
+  readHistory: SuiteHistoryReader,
 ): ResultDocument {
   const { suite, outcome, runs, tookMs, night } = suiteRun;
   const builds = buildsText(suiteRun);

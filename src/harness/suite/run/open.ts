@@ -10,7 +10,7 @@ import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import type { SeriesContext } from "../../run/series/series.ts";
 import { redact } from "../../secrets/known.ts";
 import { refuseForeignFiles } from "../../stored/reports-folder.ts";
-import { omissionTexts, readSuiteHistory, type SuiteHistoryReader } from "../../stored/suite-history.ts";
+import { omissionTexts, type SuiteHistoryReader } from "../../stored/suite-history.ts";
 import type { Attempt } from "../attempt.ts";
 import { createJournal, hasHeartbeat, readJournals, type SuiteJournal, takeOwnership } from "../folder/journal.ts";
 import type { JournalHeader } from "../folder/journal-format.ts";
@@ -30,8 +30,8 @@ export interface SuiteRunOptions extends SeriesContext {
   readonly reportsDir: string;
   /** The directory whose history has the baselines. Default: `reportsDir`. */
   readonly baselineDir?: string;
-  /** Reads the history of either directory. Default: `readSuiteHistory`. */
-  readonly readHistory?: SuiteHistoryReader;
+  /** Reads the history of either directory. All steps share it, so that a file is parsed once. */
+  readonly readHistory: SuiteHistoryReader;
   /** The seed of the suite run. If null, a resumed one keeps its seed and a new one gets a random seed. */
   readonly seed: number | null;
   readonly shard: Shard;
@@ -68,8 +68,7 @@ export async function openSuiteRun(options: Omit<SuiteRunOptions, "run">): Promi
   const last = readJournals(reportsDir, suite.name).at(-1);
   if (last?.owner === "running")
     throw new RunError(`${last.folder}: this suite is already running; choose another directory with --out`, "usage");
-  const { readHistory = readSuiteHistory } = options;
-  const history = readHistory(reportsDir);
+  const history = options.readHistory(reportsDir);
   for (const text of omissionTexts(history)) progress.log(text);
   const isOver = last === undefined || history.suiteRuns.some(({ night }) => night === last.name);
   if (!isOver) {

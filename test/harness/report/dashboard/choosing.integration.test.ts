@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { writeDashboard } from "../../../../src/harness/report/dashboard/write.ts";
-import { SUITE_HISTORY_FILE } from "../../../../src/harness/stored/suite-history.ts";
+import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../../../src/harness/stored/suite-history.ts";
 import type { Page } from "../../../support/chromium.ts";
 import { fitsItsWindow, inBrowser, NO_BROWSER, type Window } from "../in-browser.ts";
 import { generatedHistory } from "./generated.ts";
@@ -30,7 +30,7 @@ async function withDashboard(window: Window, use: (page: Page) => Promise<void>,
     mkdirSync(dirname(page), { recursive: true });
     writeFileSync(page, "");
   }
-  await inBrowser(writeDashboard(folder), window, use);
+  await inBrowser(writeDashboard(folder, readSuiteHistory), window, use);
 }
 
 /** Columns count back from the latest suite run, which is 1. */

@@ -10,7 +10,7 @@ import { htmlDocument } from "../../../../src/harness/report/document/document.t
 import { html } from "../../../../src/harness/report/document/html.ts";
 import { drawPlot } from "../../../../src/harness/report/plot/draw.ts";
 import { writeRunReport } from "../../../../src/harness/run/report.ts";
-import { SUITE_HISTORY_FILE } from "../../../../src/harness/stored/suite-history.ts";
+import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../../../src/harness/stored/suite-history.ts";
 import { mergeFolders } from "../../../../src/harness/suite/folder/merge-folders.ts";
 import { suiteRunResult } from "../../../../src/harness/suite/result/outputs.ts";
 import { fakeSuiteRunner } from "../../suite/fake-runner.ts";
@@ -46,7 +46,7 @@ test("a suspected regression is the headline, and its night keeps the warning", 
   assert.notEqual(released, current);
   for (const lines of [current, released]) {
     writeFileSync(history, lines);
-    const page = readFileSync(writeDashboard(fake.reports), "utf8");
+    const page = readFileSync(writeDashboard(fake.reports, readSuiteHistory), "utf8");
     assert.equal(headlineIn(page), "The suite own passed");
     const [item] = page.split(`<li id="run-${slow.night}">`)[1].split("<li");
     assert.match(item, new RegExp(`class="warning">Far from its baseline.* 26\\.0 ms.*href="${slow.runs[0].report}"`));
@@ -66,7 +66,7 @@ test("a value of a stalled run is drawn apart, and enters no baseline", async (t
       .series.find(({ label }) => label === name)
       .points.flatMap(([, value]) => value ?? []);
   assert.deepEqual([...valuesOf("ts"), "apart", ...valuesOf("host stalled")], [2e6, 2e6, "apart", 3e8, 3.2e8]);
-  assert.deepEqual(suiteRunResult(stalled, fake.reports).exported, []);
+  assert.deepEqual(suiteRunResult(stalled, fake.reports, fake.reports, readSuiteHistory).exported, []);
   await runNights(fake, [stalledAt(320), stalledAt(320), 2]);
   assert.match(textOf(indexIn(fake)), /on ts\)\s*2\.00 ms\s*2\.00 ms\s*0 %/);
 });
@@ -78,7 +78,11 @@ test("a pass against the previous build says by how much, and no caveat of anoth
   const answer = "No regression against the previous build: CPU per request changed by -0.1 %";
   const page = indexIn(fake);
   assert.equal(headlineIn(page), answer);
-  assert.ok(suiteRunResult(suiteRun, fake.reports).headline.startsWith(`${answer}; 2 of 2 passed`));
+  assert.ok(
+    suiteRunResult(suiteRun, fake.reports, fake.reports, readSuiteHistory).headline.startsWith(
+      `${answer}; 2 of 2 passed`,
+    ),
+  );
   assert.doesNotMatch(page, /Caveat: /);
   assert.match(textOf(page.split("Latest metrics")[1]), /^[^~]*~5\.00 ms\s*none yet\s*the load generator was late/);
   const charts = plotsOf(page).map(({ title, caption }) => `${title} ${caption}`);
@@ -123,13 +127,13 @@ test("a page links to its own night: once, after it is written again, and after 
   };
   const path = join(shard.reports, nights[0].runs[0].report);
   const { ino } = statSync(path);
-  writeDashboard(shard.reports);
+  writeDashboard(shard.reports, readSuiteHistory);
   assert.equal(statSync(path).ino, ino, "a page that has its link is left alone");
   relinkPage(await writeRunReport(dirname(path)));
   assertLinked(shard, nights[0]);
   const beside = join(nights[0].night, "beside.html");
   writeFileSync(join(shard.reports, beside), "a page of the user's");
-  const result = mergeFolders([shard.reports], merged.reports, Infinity);
+  const result = mergeFolders([shard.reports], merged.reports, Infinity, readSuiteHistory);
   assertLinked(merged, result);
   const copy = join(merged.reports, result.night, "machine-1/beside.html");
   assert.equal(readFileSync(copy, "utf8"), "a page of the user's");
@@ -147,7 +151,7 @@ test("the link changes nothing else in a page, and nothing in a foreign or read-
   writeFileSync(pathOf("edited"), edited, { mode: 0o600 });
   writeFileSync(pathOf("foreign"), foreign);
   writeFileSync(pathOf("read-only"), PAGE, { mode: 0o444 });
-  writeDashboard(fake.reports);
+  writeDashboard(fake.reports, readSuiteHistory);
   const linked = readFileSync(pathOf("edited"), "latin1");
   assert.match(linked, LINK);
   assert.equal(linked.replace(LINK, ""), edited.toString("latin1"));
@@ -179,7 +183,7 @@ test("an earlier page that cannot be written stays whole, and costs neither the 
   assert.equal(readFileSync(large, "utf8"), `${PAGE}too large`);
   assert.match(readFileSync(small, "utf8"), LINK);
   assert.deepEqual(readdirSync(folder), names);
-  writeDashboard(fake.reports);
+  writeDashboard(fake.reports, readSuiteHistory);
   assert.match(readFileSync(large, "utf8"), LINK);
 });
 

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { ABOUT_RUN } from "../../../../src/harness/model/outcome.ts";
 import { writeDashboard } from "../../../../src/harness/report/dashboard/write.ts";
 import { writeRunReport } from "../../../../src/harness/run/report.ts";
+import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
 import type { DecidedSuiteRun } from "../../../../src/harness/suite/result/outcome.ts";
 import { type FakeSuiteRunner, type ScriptedResult, suiteOf } from "../../suite/fake-runner.ts";
 
@@ -54,5 +55,5 @@ export async function addPages({ reports }: FakeSuiteRunner, suiteRuns: readonly
   } finally {
     rmSync(run, { recursive: true });
   }
-  writeDashboard(reports);
+  writeDashboard(reports, readSuiteHistory);
 }

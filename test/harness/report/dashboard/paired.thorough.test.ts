@@ -117,7 +117,7 @@ test("a lost improvement only warns, and starts again with a pin, a raised limit
 
 test("both exports have each change as a ratio, with the ends of its interval that are bounded", async (t) => {
   const exportsOf = async (night: Night) => {
-    const { exported } = suiteRunResult(await runPaired(fakeSuiteRunner(t), [night]), "");
+    const { exported } = suiteRunResult(await runPaired(fakeSuiteRunner(t), [night]), "", "", readSuiteHistory);
     const { dataItems } = JSON.parse(perfdashJson(exported));
     return {
       bencher: JSON.parse(bencherJson(exported))["paired on ts=/srv/builds/b1: request.steady"]["cpu-ratio"],

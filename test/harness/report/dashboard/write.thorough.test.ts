@@ -8,7 +8,7 @@ import { after, test } from "node:test";
 import type { SuiteEntry, SuiteRun } from "../../../../src/harness/model/suite-run.ts";
 import { issueLinks } from "../../../../src/harness/report/dashboard/links.ts";
 import { writeDashboard } from "../../../../src/harness/report/dashboard/write.ts";
-import { appendSuiteRun, SUITE_HISTORY_FILE } from "../../../../src/harness/stored/suite-history.ts";
+import { appendSuiteRun, readSuiteHistory, SUITE_HISTORY_FILE } from "../../../../src/harness/stored/suite-history.ts";
 import { withIssues } from "../../../../src/harness/stored/upgrade/facts.ts";
 import { historyEvidence } from "../../../../src/harness/suite/result/against-history.ts";
 import { decideSuiteRun } from "../../../../src/harness/suite/result/outcome.ts";
@@ -34,7 +34,7 @@ function reportsWith(suiteRuns: readonly SuiteRun[]): string {
 }
 
 function indexOf(suiteRuns: readonly SuiteRun[]): string {
-  return readFileSync(writeDashboard(reportsWith(suiteRuns)), "utf8");
+  return readFileSync(writeDashboard(reportsWith(suiteRuns), readSuiteHistory), "utf8");
 }
 
 const MONTH = generatedHistory({ length: 60, plans: 7, metrics: 12, seed: 7, failures: 0.01 });
@@ -256,7 +256,7 @@ test("run reports are linked only if they still exist", () => {
   const path = join(folder, kept.report as string);
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, "");
-  const page = readFileSync(writeDashboard(folder), "utf8");
+  const page = readFileSync(writeDashboard(folder, readSuiteHistory), "utf8");
   assert.ok(page.includes(`href="${kept.report}"`));
   assert.equal(page.includes(`href="${gone.report}"`), false);
 });
@@ -293,10 +293,10 @@ test("text from stores and suites is escaped", () => {
 
 test("the dashboard handles an empty history, a torn line and a single suite run", () => {
   const folder = reportsWith([]);
-  assert.match(readFileSync(writeDashboard(folder), "utf8"), /No suite runs yet/);
+  assert.match(readFileSync(writeDashboard(folder, readSuiteHistory), "utf8"), /No suite runs yet/);
   appendFileSync(join(folder, SUITE_HISTORY_FILE), '{"format":1,"nig');
   appendSuiteRun(folder, MONTH[0] as SuiteRun);
-  const page = readFileSync(writeDashboard(folder), "utf8");
+  const page = readFileSync(writeDashboard(folder, readSuiteHistory), "utf8");
   assert.match(page, /Skipped lines of history.jsonl \(corrupt, or written by a newer faultline\): 1\./);
   assert.equal(page.slice(page.indexOf('id="suite-runs"'), page.indexOf('id="chosen"')).split("<li>").length - 1, 1);
 });
@@ -319,7 +319,9 @@ test("ordinary runs and other results are indexed, newest first, with or without
       cpSync("test/harness/report/released-run", join(folder, run), { recursive: true });
     for (const file of ["2026-a/verdict.json", "out/2026-c #<b>/report.html", "out/capacity.html"])
       writeFileSync(join(folder, file), "{");
-    const [, list = ""] = readFileSync(writeDashboard(folder), "utf8").split(/<div class="other-runs">|<\/main>/);
+    const [, list = ""] = readFileSync(writeDashboard(folder, readSuiteHistory), "utf8").split(
+      /<div class="other-runs">|<\/main>/,
+    );
     const runs = [...textOf(list).matchAll(/(\S*2026-[a-c]\b).*?(PASS|Cannot be read)/g)];
     assert.deepEqual(
       runs.map((match) => match.slice(1).join(" ")),
@@ -332,5 +334,8 @@ test("ordinary runs and other results are indexed, newest first, with or without
 test("a killed run is indexed before it has a verdict", () => {
   const folder = reportsWith([]);
   cpSync("test/harness/run/killed-run", join(folder, "2026-a"), { recursive: true });
-  assert.match(textOf(readFileSync(writeDashboard(folder), "utf8")), /2026-a\s*Still running, or killed/);
+  assert.match(
+    textOf(readFileSync(writeDashboard(folder, readSuiteHistory), "utf8")),
+    /2026-a\s*Still running, or killed/,
+  );
 });

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
+import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
 import { withOnly } from "../../../../src/harness/suite/file/partial.ts";
 import { mergeFolders } from "../../../../src/harness/suite/folder/merge-folders.ts";
 import { fakeSuiteRunner, suiteOf } from "../fake-runner.ts";
@@ -13,7 +14,10 @@ test("a partial run has only its entries, cannot pass, and cannot be merged into
   const { only, runs, exitCode, headline } = await fake.run(withOnly(SUITE, ["short"]), () => ({}));
   assert.deepEqual([only, runs.map(({ plan }) => plan), exitCode], [["short"], ["short"], 3]);
   assert.equal(headline, "A partial run (only short) does not count as the whole suite; 1 of 1 passed");
-  assert.throws(() => mergeFolders([fake.reports], join(fake.reports, "merged"), Infinity), /is partial/);
+  assert.throws(
+    () => mergeFolders([fake.reports], join(fake.reports, "merged"), Infinity, readSuiteHistory),
+    /is partial/,
+  );
 });
 
 test("a partial run fails as any other", async (t) => {

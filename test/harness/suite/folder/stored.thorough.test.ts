@@ -101,7 +101,12 @@ test("a merge that cannot store its result does not pass, and hides no violation
     symlinkSync("missing/folder", join(fake.reports, "no-folder"));
     mkdirSync(join(fake.reports, "no-dashboard", "index.html"), { recursive: true });
     for (const out of ["no-folder", "no-dashboard"]) {
-      const { outcome } = mergeFolders([fake.reports], join(fake.reports, out), Number.MAX_SAFE_INTEGER);
+      const { outcome } = mergeFolders(
+        [fake.reports],
+        join(fake.reports, out),
+        Number.MAX_SAFE_INTEGER,
+        readSuiteHistory,
+      );
       assert.equal(outcome.exitCode, exitCode, out);
       assert.ok(
         outcome.reasons.some(({ summary }) => summary.startsWith("cannot store the suite run")),
@@ -115,7 +120,8 @@ test("merge does not take an earlier pass for a damaged last line, and the next 
   const fake = fakeSuiteRunner(t);
   const passed = await fake.run(SUITE, () => ({}));
   appendFileSync(join(fake.reports, "history.jsonl"), `${JSON.stringify({ ...passed, runs: [{}] })}\n`);
-  const merge = () => mergeFolders([fake.reports], join(fake.reports, "merged"), Number.MAX_SAFE_INTEGER);
+  const merge = () =>
+    mergeFolders([fake.reports], join(fake.reports, "merged"), Number.MAX_SAFE_INTEGER, readSuiteHistory);
   assert.throws(merge, /its last suite run cannot be read.*: 2\.$/);
   await fake.run(SUITE, () => ({}));
   assert.match(fake.logged.join("\n"), /Skipped lines of history\.jsonl .*: 2\./);

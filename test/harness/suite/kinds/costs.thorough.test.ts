@@ -14,6 +14,7 @@ import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { writeDashboard } from "../../../../src/harness/report/dashboard/write.ts";
 import { resultMarkdown } from "../../../../src/harness/report/document/markdown.ts";
 import { metricWords } from "../../../../src/harness/report/text/metric-change.ts";
+import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
 import { comparisonRecord } from "../../../../src/harness/suite/kinds/comparison-record.ts";
 import { briefCostAttempt } from "../../../../src/harness/suite/kinds/cost-attempt.ts";
 import { loadSuite } from "../../../../src/harness/suite/load.ts";
@@ -93,13 +94,13 @@ async function runNights(t: TestContext, nights: readonly Night[]) {
     night.before?.();
     suiteRuns.push(await fake.run(suite, () => resultOf(night)));
   }
-  const result = suiteRunResult(suiteRuns.at(-1), fake.reports);
+  const result = suiteRunResult(suiteRuns.at(-1), fake.reports, fake.reports, readSuiteHistory);
   return {
     statuses: suiteRuns.map(({ outcome }) => outcome.status).join(" "),
     historyBytes: readFileSync(join(fake.reports, "history.jsonl")).length,
     result,
     text: terminalText(result).replaceAll(/\s+/g, " "),
-    dashboard: () => readFileSync(writeDashboard(fake.reports), "utf8"),
+    dashboard: () => readFileSync(writeDashboard(fake.reports, readSuiteHistory), "utf8"),
   };
 }
 

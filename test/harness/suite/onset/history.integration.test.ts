@@ -7,6 +7,7 @@ import { printable } from "../../../../src/commands/shared/printable.ts";
 import { about } from "../../../../src/harness/model/outcome.ts";
 import { junitOf } from "../../../../src/harness/report/ci/junit.ts";
 import { resultMarkdown } from "../../../../src/harness/report/document/markdown.ts";
+import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
 import { mergeFolders } from "../../../../src/harness/suite/folder/merge-folders.ts";
 import { Repository } from "../../../../src/harness/targets/source/repository.ts";
 import { fakeSuiteRunner } from "../fake-runner.ts";
@@ -166,7 +167,7 @@ test("merge lists the commits from what a shard without a history has stored, an
     shards.push(runner.reports);
   }
   rmSync(nights.repository.root, { recursive: true });
-  const merged = mergeFolders(shards, nights.fake.reports, Infinity);
+  const merged = mergeFolders(shards, nights.fake.reports, Infinity, readSuiteHistory);
   assert.deepEqual(subjectsOf(merged.runs[0].onsets[0]), ["two", "one"]);
   assert.deepEqual([merged.bisect.args[1], merged.commitLogs], ["safety", undefined]);
 });

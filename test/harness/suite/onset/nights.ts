@@ -7,6 +7,7 @@ import { terminalText } from "../../../../src/commands/shared/outcome-text.ts";
 import type { Failure } from "../../../../src/harness/model/failure.ts";
 import { about } from "../../../../src/harness/model/outcome.ts";
 import type { Shard } from "../../../../src/harness/model/suite-run.ts";
+import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
 import { gitRepositories } from "../../../../src/harness/suite/onset/repositories.ts";
 import { suiteRunResult } from "../../../../src/harness/suite/result/outputs.ts";
 import { ScratchRepository } from "../../../support/git.ts";
@@ -54,7 +55,7 @@ export class Nights {
     const suite = await suiteOf(text, { targets: [this.target], against: this.against });
     const script: Script = (...args) => ({ build, ...(typeof result === "function" ? result(...args) : result) });
     const suiteRun = await runner.run(suite, script, { seed: ++this.#seed, shard });
-    const document = suiteRunResult(suiteRun, runner.reports);
+    const document = suiteRunResult(suiteRun, runner.reports, runner.reports, readSuiteHistory);
     const [onset] = suiteRun.runs.flatMap(({ onsets = [] }) => onsets);
     return { suiteRun, document, onset, text: terminalText(document) };
   }

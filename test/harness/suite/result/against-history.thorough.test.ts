@@ -68,7 +68,7 @@ test("a fivefold regression fails once it is confirmed, names its size and build
   const sentence =
     "steady on ts has regressed: p99 put latency in steady rose from 5.00 ms to 25.0 ms (5.00 times) since 2026-01-07, between 1.0 (aaaaaaa) and 1.0 (bbbbbbb)";
   assert.ok(
-    terminalText(suiteRunResult(confirmed, ""), { quiet: true })
+    terminalText(suiteRunResult(confirmed, "", "", readSuiteHistory), { quiet: true })
       .split("\n")[0]
       ?.includes(" rose from 5.00 ms to 25.0 ms (5.00 times) since"),
     confirmed.headline,
@@ -95,7 +95,10 @@ test("the terminal and the dashboard advise a bisection only if the build change
     await runEach(fake, FAILING, [good, good, good, good]);
     if (cpu !== null) fake.machine = { cpu };
     const last = (await runEach(fake, FAILING, [slow, slow, slow])).at(-1) as DecidedSuiteRun;
-    assert.match(terminalText(suiteRunResult(last, fake.reports)), new RegExp(`^next +${advice}`, "m"));
+    assert.match(
+      terminalText(suiteRunResult(last, fake.reports, fake.reports, readSuiteHistory)),
+      new RegExp(`^next +${advice}`, "m"),
+    );
     assert.ok(readFileSync(join(fake.reports, "index.html"), "utf8").includes(advice));
   }
 });
@@ -203,7 +206,7 @@ test("a far value is a warning until the metric comes back, and several share on
     ],
   );
   assert.match(
-    terminalText(suiteRunResult(results[8] as DecidedSuiteRun, "")).replace(/\s+/g, " "),
+    terminalText(suiteRunResult(results[8] as DecidedSuiteRun, "", "", readSuiteHistory)).replace(/\s+/g, " "),
     /not confirmed as a regression yet: put\.steady\.p99 of steady on ts: 5\.00 ms to 9\.00 ms \(\+80 %\)/,
   );
   const ofTwo = await runEach(fakeSuiteRunner(t), `${FAILING}targets: [ts, etcd]\n`, [...GOOD, 9]);
@@ -274,7 +277,10 @@ test("a probable step warns, and stays out of the baseline, until it is accepted
   const last = results.at(-1) as DecidedSuiteRun;
   assert.ok(results.slice(-3).every((one) => one.exitCode === 0 && warningOf(one) !== undefined));
   assert.match(warningOf(last)?.summary ?? "", /^A probable step, .*5\.00 ms to 6\.85 ms \(\+37 %\) since 2026-01-06/);
-  assert.match(terminalText(suiteRunResult(last, fake.reports)), / 6\.80 ms +5\.00 ms +\+36 %/);
+  assert.match(
+    terminalText(suiteRunResult(last, fake.reports, fake.reports, readSuiteHistory)),
+    / 6\.80 ms +5\.00 ms +\+36 %/,
+  );
   const page = readFileSync(join(fake.reports, "index.html"), "utf8");
   assert.match(
     page,
@@ -320,7 +326,7 @@ test("an edited plan starts a new series and says so once, and a revert continue
   await runEach(fake, await atRate(100, FAILING), GOOD);
   const edited = await runEach(fake, await atRate(900, FAILING), [25]);
   const note = "steady: the plan changed (phases) after 2026-01-06, so its metrics start a new series";
-  assert.ok(terminalText(suiteRunResult(edited[0] as DecidedSuiteRun, "")).includes(note));
+  assert.ok(terminalText(suiteRunResult(edited[0] as DecidedSuiteRun, "", "", readSuiteHistory)).includes(note));
   assert.ok(readFileSync(join(fake.reports, "index.html"), "utf8").includes(note));
   edited.push(...(await runEach(fake, await atRate(900, FAILING), [25, 25, 25])));
   assert.deepEqual(exitCodes(edited), [0, 0, 0, 0]);
@@ -464,7 +470,10 @@ test("a job that builds into a new folder each night finds a regression, and kee
   assert.deepEqual(exitCodes(results), [0, 0, 0, 0, 0, 0, 0, 0, 1]);
   const confirmed = results.at(-1) as DecidedSuiteRun;
   assert.match(confirmed.headline, /^steady on etcd=b\/9 has regressed: .* between etcd=b\/6 and etcd=b\/7/);
-  assert.match(terminalText(suiteRunResult(confirmed, "")), /etcd=b\/9 continues the series of etcd=b\/8,/);
+  assert.match(
+    terminalText(suiteRunResult(confirmed, "", "", readSuiteHistory)),
+    /etcd=b\/9 continues the series of etcd=b\/8,/,
+  );
   assert.deepEqual(confirmed.outcome.notes.filter(isActionable), []);
   const dashboard = readFileSync(join(fake.reports, "index.html"), "utf8");
   assert.match(dashboard, /1 unresolved regression<.*steady on etcd=b\/9<div class="soft">and 8 earlier builds/s);
@@ -520,10 +529,10 @@ test("a regression in rotating folders outlasts a missing build and a repeat of 
     missing.headline,
     /^steady on \S+missing\S+ was not measured, so an earlier regression remains unresolved: /,
   );
-  assert.doesNotMatch(terminalText(suiteRunResult(missing, "")), /1 more|continues the series/);
+  assert.doesNotMatch(terminalText(suiteRunResult(missing, "", "", readSuiteHistory)), /1 more|continues the series/);
   assert.match(dashboard(), /was not measured, so an earlier regression remains unresolved/);
 
-  const next = suiteRunResult(await night(8, 25), "");
+  const next = suiteRunResult(await night(8, 25), "", "", readSuiteHistory);
   for (const verbose of [false, true])
     assert.deepEqual(terminalText(next, { verbose }).match(/\S+ continues the series of \S+/g), [
       "etcd=…/8/amd64/etcd continues the series of etcd=…/2/amd64/etcd,",

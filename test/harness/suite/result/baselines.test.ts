@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { terminalText } from "../../../../src/commands/shared/outcome-text.ts";
 import { resultMarkdown } from "../../../../src/harness/report/document/markdown.ts";
+import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
 import { suiteRunResult } from "../../../../src/harness/suite/result/outputs.ts";
 import { slowTest } from "../../../support/effort.ts";
 import { fakeSuiteRunner, suiteOf } from "../fake-runner.ts";
@@ -23,7 +24,7 @@ async function shownAfter(t: TestContext, nights: readonly (readonly object[])[]
   const suite = await suiteOf(SUITE);
   const suiteRuns = [];
   for (const figures of nights) suiteRuns.push(await fake.run(suite, () => ({ figures })));
-  const result = suiteRunResult(suiteRuns.at(-1), fake.reports);
+  const result = suiteRunResult(suiteRuns.at(-1), fake.reports, fake.reports, readSuiteHistory);
   const page = readFileSync(join(fake.reports, "index.html"), "utf8");
   const section = /<h2>Latest metrics.*?<h2/s.exec(page)?.[0] ?? "";
   return { result, text: terminalText(result, { width: 80 }), page: section.replaceAll(/(<[^>]*>)+/g, "|") };
@@ -92,5 +93,8 @@ test("a history that cannot be read does not keep a result from being shown", as
   const suiteRun = await fake.run(await suiteOf(SUITE), () => ({ figures: p99(5) }));
   rmSync(join(fake.reports, "history.jsonl"));
   mkdirSync(join(fake.reports, "history.jsonl"));
-  assert.match(terminalText(suiteRunResult(suiteRun, fake.reports)), / on ts +5\.00 ms/);
+  assert.match(
+    terminalText(suiteRunResult(suiteRun, fake.reports, fake.reports, readSuiteHistory)),
+    / on ts +5\.00 ms/,
+  );
 });

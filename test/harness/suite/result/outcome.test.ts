@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { evidenceOf } from "../../../../src/harness/model/outcome.ts";
+import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
 import { decideSuiteRun, storageEvidence } from "../../../../src/harness/suite/result/outcome.ts";
 import { suiteRunResult } from "../../../../src/harness/suite/result/outputs.ts";
 import { doubt } from "../../reproduce/failures.ts";
@@ -26,7 +27,10 @@ function decide(...runs) {
 test("only runs of the same plan on the same target make up for a search's inconclusive run", () => {
   const twice = { ...PASSED, times: 2 };
   assert.equal(decide(UNLUCKY, twice).headline, "1 of 2 passed, 1 inconclusive");
-  assert.equal(suiteRunResult(decide(UNLUCKY, twice), "").headline, "1 of 2 passed, 1 inconclusive");
+  assert.equal(
+    suiteRunResult(decide(UNLUCKY, twice), "", "", readSuiteHistory).headline,
+    "1 of 2 passed, 1 inconclusive",
+  );
   assert.deepEqual(decide(UNLUCKY, twice).outcome.waived, [{ by: "unlucky-seeds", count: 1 }]);
   for (const other of [{ plan: "short" }, { target: "etcd" }, SKIPPED])
     assert.match(

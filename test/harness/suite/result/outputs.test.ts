@@ -9,6 +9,7 @@ import { runSubject } from "../../../../src/harness/model/suite-run.ts";
 import { annotationsOf } from "../../../../src/harness/report/ci/github.ts";
 import { junitOf } from "../../../../src/harness/report/ci/junit.ts";
 import { resultMarkdown } from "../../../../src/harness/report/document/markdown.ts";
+import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
 import { suiteRunResult } from "../../../../src/harness/suite/result/outputs.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "../fake-runner.ts";
 
@@ -29,7 +30,7 @@ const RESULTS: Readonly<Record<string, ScriptedResult>> = {
 test("in JUnit, FAIL is a failure, INCONCLUSIVE an error and a known failure skipped; all outputs escape text", async (t) => {
   const fake = fakeSuiteRunner(t);
   const suiteRun = await fake.run(await suiteOf(SUITE), (run) => RESULTS[run] ?? {});
-  const result = suiteRunResult(suiteRun, fake.reports);
+  const result = suiteRunResult(suiteRun, fake.reports, fake.reports, readSuiteHistory);
   const { name, outcome } = result;
   assert.match(terminalText(result), /^FAIL {2}own, [^:]+: short on ts: gone: /m);
 
@@ -64,7 +65,7 @@ test("many warnings of one entry neither hide a failure nor repeat their command
   };
   const suiteRun = await fake.run(await suiteOf(SUITE), (run) => results[run] ?? {});
 
-  const text = terminalText(suiteRunResult(suiteRun, fake.reports), { verbose: true });
+  const text = terminalText(suiteRunResult(suiteRun, fake.reports, fake.reports, readSuiteHistory), { verbose: true });
   assert.match(text, /first doubt\n.*second doubt\n +repeat: faultline run steady --target ts /);
   assert.match(text, /lone doubt\n +repeat: faultline run steady --target etcd /);
 
@@ -88,7 +89,12 @@ test("in CI, the advice names the pack of a run and those of a hunt, unless a th
   const adviceFor = (entry: object, reason: object): string => {
     const runs = suiteRun.runs.filter((run) => run.outcome === "failed").map((run) => ({ ...run, ...entry }));
     const reasons = [{ subject: runSubject(runs[0]), summary: "failed", ...reason }];
-    const { next } = suiteRunResult({ ...suiteRun, runs, outcome: { ...suiteRun.outcome, reasons } }, fake.reports);
+    const { next } = suiteRunResult(
+      { ...suiteRun, runs, outcome: { ...suiteRun.outcome, reasons } },
+      fake.reports,
+      fake.reports,
+      readSuiteHistory,
+    );
     return next.map(({ text }) => text).join("\n");
   };
   const crash = { kind: "crash", failures: [{ kind: "crash", site: "a" }] };
@@ -102,7 +108,7 @@ test("a required entry that did not run gets the advice of a larger budget only 
   fake.spendsBudget = true;
   const suite = await suiteOf(SUITE);
   const late = await fake.run(suite, () => ({ tookMs: 3_600_000 }));
-  assert.match(suiteRunResult(late, fake.reports).next[0].text, /Raise `--budget`/);
+  assert.match(suiteRunResult(late, fake.reports, fake.reports, readSuiteHistory).next[0].text, /Raise `--budget`/);
   const interrupted = await fake.run(suite, (_run, _count, stop) => {
     stop("SIGINT");
     return {};

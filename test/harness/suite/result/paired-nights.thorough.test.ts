@@ -60,7 +60,7 @@ async function runNights(t: TestContext, nights: readonly Night[]) {
     const suite = await suiteOf(text, builds);
     suiteRuns.push(await fake.run(suite, () => alter(resultOf(night, `c${i + 1}`)), { shard }));
   }
-  const result = suiteRunResult(suiteRuns.at(-1), fake.reports);
+  const result = suiteRunResult(suiteRuns.at(-1), fake.reports, fake.reports, readSuiteHistory);
   return {
     statuses: suiteRuns.map(({ outcome }) => outcome.status).join(" "),
     history: readSuiteHistory(fake.reports).suiteRuns,

@@ -57,7 +57,10 @@ test("a regression follows each rename until it is fixed, in the verdict and on 
   rewriteHistory(fake, asOfEarlierRelease);
   const renamed = await night(fake, ["new"], SLOW);
   assert.deepEqual([renamed.exitCode, subjectsOf(renamed)], [1, ["put.steady.p99 of new on ts"]]);
-  assert.match(terminalText(suiteRunResult(renamed, fake.reports)), /new continues the series of old/);
+  assert.match(
+    terminalText(suiteRunResult(renamed, fake.reports, fake.reports, readSuiteHistory)),
+    /new continues the series of old/,
+  );
   const page = pageOf(fake);
   assert.match(page, /1 unresolved regression</);
   assert.deepEqual([...new Set(page.match(/put\.steady\.p99 of \w+(?=\. Latest)/g))], ["put.steady.p99 of new"]);
@@ -134,7 +137,7 @@ test("a regression that cannot be followed ends with a warning, and its series n
     const result = await night(fake, entries, SLOW);
     assert.equal(result.exitCode, 0);
     assert.match(
-      terminalText(suiteRunResult(result, fake.reports)).replaceAll(/\s+/g, " "),
+      terminalText(suiteRunResult(result, fake.reports, fake.reports, readSuiteHistory)).replaceAll(/\s+/g, " "),
       /old is no longer in the suite, so the unresolved regression in put\.steady\.p99 of old on ts is no longer checked/,
     );
     const [head = "", rest = ""] = pageOf(fake).split('<h2 id="metrics">');

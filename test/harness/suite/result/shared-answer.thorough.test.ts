@@ -17,6 +17,7 @@ import { html } from "../../../../src/harness/report/document/html.ts";
 import { resultPage, stepHtml } from "../../../../src/harness/report/document/page.ts";
 import { pairedStep } from "../../../../src/harness/report/text/paired-steps.ts";
 import { differenceOf } from "../../../../src/harness/reproduce/bisect/ratios.ts";
+import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
 import { comparisonRecord } from "../../../../src/harness/suite/kinds/comparison-record.ts";
 import { suiteRunResult } from "../../../../src/harness/suite/result/outputs.ts";
 import { comparisonOf } from "../../bench/compare/comparisons.ts";
@@ -68,14 +69,14 @@ async function sharedAnswer(t: TestContext, pairs: readonly Pair[], limits: read
   const fake = fakeSuiteRunner(t);
   const suite = await suiteOf("{ name: own, budget: 20m, mustFail: null, against: ts=old, compare: [steady] }");
   const suiteRun = await fake.run(suite, () => scripted(comparison));
-  const ofSuite = suiteRunResult(suiteRun, fake.reports);
+  const ofSuite = suiteRunResult(suiteRun, fake.reports, fake.reports, readSuiteHistory);
   const {
     headline,
     next: [step],
   } = document;
   assert.deepEqual([ofSuite.headline, ofSuite.json.headline, document.json.headline], Array(3).fill(headline));
   assert.deepEqual(ofSuite.next[0], step);
-  const pages = [await resultPage(document), readFileSync(writeDashboard(fake.reports), "utf8")];
+  const pages = [await resultPage(document), readFileSync(writeDashboard(fake.reports, readSuiteHistory), "utf8")];
   for (const [i, sentence] of [headline, onDashboard(headline)].entries())
     for (const { markup } of [html`<h1>${sentence}</h1>`, stepHtml(step, 0)])
       assert.ok(pages[i].includes(markup), markup);
@@ -189,9 +190,9 @@ for (const regressions of ["fail", "warn"])
       );
       const run = (pairs: readonly Pair[]) => fake.run(suite, () => scripted(comparisonOf(findingsOf(pairs))));
       await run(nights[0]);
-      const { headline, next } = suiteRunResult(await run(nights[1]), fake.reports);
+      const { headline, next } = suiteRunResult(await run(nights[1]), fake.reports, fake.reports, readSuiteHistory);
       assert.match(headline, /has not shown that a regression is fixed/);
-      const page = readFileSync(writeDashboard(fake.reports), "utf8");
+      const page = readFileSync(writeDashboard(fake.reports, readSuiteHistory), "utf8");
       for (const { markup } of [html`<h1>${onDashboard(headline)}</h1>`, stepHtml(next[0], 0)])
         assert.ok(page.includes(markup), markup);
     });
@@ -302,7 +303,7 @@ test("a known failure stays in the head if a comparison's headline replaces the 
   const known = { exitCode: 2, headline: "a stale read", broken: ["linearizable"] };
   const suiteRun = await fake.run(suite, (run) => (run === "short on ts" ? known : scripted(comparison)));
   assert.match(
-    terminalText(suiteRunResult(suiteRun, fake.reports)),
+    terminalText(suiteRunResult(suiteRun, fake.reports, fake.reports, readSuiteHistory)),
     /^PASS .* No limit failed.* Waived: .*a stale read/ms,
   );
 });

@@ -10,6 +10,7 @@ import type { TargetHuntResult } from "../../../../../src/harness/reproduce/hunt
 import { CARDS_MAX } from "../../../../../src/harness/reproduce/hunt/report/findings.ts";
 import { addSecretsOfPlan } from "../../../../../src/harness/secrets/known.ts";
 import { newestHuntPage, readHuntSummary } from "../../../../../src/harness/stored/hunt-files.ts";
+import { readSuiteHistory } from "../../../../../src/harness/stored/suite-history.ts";
 import { headerOf, textOf } from "../../../report/pages.ts";
 import { CRASH, documentOf, failed, LISTED, MATCH, PASSED, PLAN, pageIn, resultOf, root } from "./pages.ts";
 
@@ -138,7 +139,7 @@ test("the dashboard lists a hunt with a summary of version 1, and one whose summ
     mkdirSync(join(root, "listed", name), { recursive: true });
     for (const file of ["hunt.json", "report.html"]) writeFileSync(join(root, "listed", name, file), text);
   }
-  const dashboard = readFileSync(writeDashboard(join(root, "listed")), "utf8");
+  const dashboard = readFileSync(writeDashboard(join(root, "listed"), readSuiteHistory), "utf8");
   assert.match(
     dashboard,
     /href="2-hunt\/report\.html".*PASS.*No finding in 3 plans.*\n.*href="1-hunt\/report\.html".*Cannot be read/,
