@@ -12,8 +12,8 @@ import { writeDocumentedFiles } from "../../docs/files.ts";
 export const USER_ENVIRONMENT = { ...process.env, NODE_TEST_CONTEXT: undefined };
 
 /**
- * Installs the tarball before the file's first test, and removes the project after its last. The `tools` are linked from
- * this repository's packages, because the tier may run where no registry can be reached.
+ * Installs the tarball before the file's first test, and removes the project after its last. The `tools` are linked
+ * from this repository's packages, because the tier may run where no registry can be reached.
  */
 export function installedProject(...tools: readonly string[]) {
   const project = mkdtempSync(join(tmpdir(), "faultline-project-"));
