@@ -40,7 +40,7 @@ import {
 type Label = Exclude<EvidenceKind, "inconclusive"> | DoubtCause;
 
 const LABELS: readonly Label[] = [...EVIDENCE_KINDS.filter((kind) => kind !== "inconclusive"), ...DOUBT_CAUSES];
-const FAILURES: readonly Label[] = ["violation", "crash", "liveness", "threshold", "regression"];
+const FAILURES: readonly Label[] = ["violation", "crash", "liveness", "test", "threshold", "regression"];
 const NOTES: readonly Label[] = ["known", "warning", "pass"];
 const LACKED_DATA: readonly Label[] = ["nothing-to-check", "missing-data", "fault-unverified"];
 const UNLUCKY: readonly Label[] = [...LACKED_DATA, "checker-budget", "too-few-samples"];
