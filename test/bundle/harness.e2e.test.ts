@@ -1,7 +1,7 @@
 /** The command, the library and plugins run one instance of the bundle, in a project that has the package linked. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { after, test } from "node:test";
 import { SHARED } from "../../src/bundle/harness.ts";
@@ -47,13 +47,21 @@ export default { workloads: [provoke] };
 `;
 const ALL_SHARED = /^shared: true true true true$/m;
 
-/** A preload that prints each script that V8 has compiled, whether as a module or not. */
+/**
+ * A preload that lists each script that V8 has compiled, whether as a module or not. It writes a file, because Node
+ * drops what does not fit into a pipe at its exit.
+ */
 const LIST_SCRIPTS = `
+import { writeFileSync } from "node:fs";
 import { Session } from "node:inspector";
+const urls = [];
 const session = new Session();
 session.connect();
-session.on("Debugger.scriptParsed", ({ params: { url } }) => console.error("script", url));
-process.on("exit", () => session.post("Debugger.enable"));
+session.on("Debugger.scriptParsed", ({ params: { url } }) => urls.push(url));
+process.on("exit", () => {
+  session.post("Debugger.enable");
+  writeFileSync("scripts.txt", urls.join("\\n"));
+});
 `;
 
 function write(name: string, text: string): void {
@@ -69,12 +77,15 @@ symlinkSync(resolve("node_modules/zod"), join(workspace.folder, "node_modules/zo
 
 /** Runs Node in the project. `scripts` are those of faultline that it has loaded, relative to dist/src. */
 function node(...args: readonly string[]): { readonly stdout: string; readonly scripts: readonly string[] } {
+  const list = join(workspace.folder, "scripts.txt");
+  rmSync(list, { force: true });
   const { status, stdout, stderr } = spawnSync(process.execPath, ["--import", "./list-scripts.mjs", ...args], {
     cwd: workspace.folder,
     encoding: "utf8",
   });
-  assert.equal(status, 0, stdout + stderr.replace(/^script .*\n/gm, ""));
-  return { stdout, scripts: stderr.match(/(?<=^script .*\/dist\/src\/).*/gm)?.sort() ?? [] };
+  assert.equal(status, 0, stdout + stderr);
+  const scripts = readFileSync(list, "utf8").match(/(?<=\/dist\/src\/).*/g);
+  return { stdout, scripts: scripts?.sort() ?? [] };
 }
 
 const evaluate = (source: string): ReturnType<typeof node> => node("--input-type=module", "-e", source);
