@@ -63,7 +63,8 @@ export const RUN_CASES: readonly Case[] = [
   },
   {
     name: "faultline run: the output of an application",
-    small: [20_000, "lines"],
+    // The harness discards what an instance prints beyond 4 MiB in a second, so the large input stays below that.
+    small: [3000, "lines"],
     prepare: (place, lines) => withApplication(place, lines, between(place.prng("line"), 40, 120)),
   },
   {
