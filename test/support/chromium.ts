@@ -42,6 +42,7 @@ export class Page {
   #received = "";
   #lastId = 0;
   #session: string | null = null;
+  #onNavigated = (): void => {};
 
   constructor(path: string) {
     this.#profile = mkdtempSync(join(tmpdir(), "faultline-chromium-"));
@@ -76,6 +77,25 @@ export class Page {
     await this.evaluate("window.isPrevious = true");
     await this.#call("Page.navigate", { url });
     await this.until("document.readyState === 'complete' && !window.isPrevious");
+  }
+
+  /**
+   * Runs an action that leads to another document, and waits until that has replaced the present one. `until` cannot
+   * wait for this, because Chromium fails an evaluation that is under way when the document changes.
+   */
+  async leaveBy(action: () => Promise<void>): Promise<void> {
+    const navigated = new Promise<void>((resolve) => {
+      this.#onNavigated = resolve;
+    });
+    await action();
+    await navigated;
+  }
+
+  /** Presses the browser's Back. */
+  async back(): Promise<void> {
+    const history = await this.#call("Page.getNavigationHistory");
+    const { entries, currentIndex } = history as { entries: { id: number }[]; currentIndex: number };
+    await this.#call("Page.navigateToHistoryEntry", { entryId: entries[currentIndex - 1]?.id });
   }
 
   async #attach(): Promise<void> {
@@ -171,6 +191,7 @@ export class Page {
       this.#waiting.delete(reply.id);
       return;
     }
+    if (reply.method === "Page.frameNavigated") this.#onNavigated();
     const entry = reply.params?.["entry"] as { level?: string; text?: string } | undefined;
     if (reply.method === "Log.entryAdded" && (entry?.level === "error" || entry?.level === "warning"))
       this.errors.push(entry.text ?? "");

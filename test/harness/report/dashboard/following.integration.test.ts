@@ -67,34 +67,32 @@ for (const medium of ["HTTP", "files"])
     t.after(() => page.close());
     const arrive = (path: string): Promise<void> =>
       page.until(`location.href === "${root}/${path}" && document.documentElement?.classList.contains("scripted")`);
+    const goTo = async (path: string, action: () => Promise<void>): Promise<void> => {
+      await page.leaveBy(action);
+      await arrive(path);
+    };
+    const follow = (link: string, path: string): Promise<void> => goTo(path, () => click(page, link));
     const back = async (path: string): Promise<void> => {
       // A pointer over a chart would move its cursor.
       await page.movePointer(0, 0);
-      await page.evaluate("history.back()");
-      await arrive(path);
+      await goTo(path, () => page.back());
     };
     await page.open(`${root}/index.html`, { width: 1366, height: 720, dark: false });
     await arrive("index.html");
 
-    await click(page, linkNamed("first bad run"));
-    await arrive(bad);
-    await click(page, linkNamed("Suite own, Sun 11 Jan 2026"));
-    const night = `index.html#run-${nights[10].night}`;
-    await arrive(night);
+    await follow(linkNamed("first bad run"), bad);
+    await follow(linkNamed("Suite own, Sun 11 Jan 2026"), `index.html#run-${nights[10].night}`);
     assert.match(await page.evaluate(`document.querySelector("li:target").textContent`), /Far from its baseline/);
-    await click(page, linkNamed("report", "li:target"));
-    await arrive(bad);
-    await click(page, linkNamed("Trend dashboard"));
-    await arrive("index.html");
+    await follow(linkNamed("report", "li:target"), bad);
+    await follow(linkNamed("Trend dashboard"), "index.html");
 
     const points = `[...document.querySelectorAll("#chart-1 .point")]`;
     assert.equal(await page.evaluate(`${points}.length`), 5, "a deleted run has no link");
-    await click(page, `${points}[1]`);
-    await arrive(good);
+    await follow(`${points}[1]`, good);
     await back("index.html");
     await page.evaluate(`document.querySelector("#chart-1 .canvas").focus()`);
-    for (const key of ["Escape", "ArrowLeft", "ArrowLeft", "ArrowLeft", "Enter"]) await page.press(key);
-    await arrive(bad);
+    for (const key of ["Escape", "ArrowLeft", "ArrowLeft", "ArrowLeft"]) await page.press(key);
+    await goTo(bad, () => page.press("Enter"));
     await back("index.html");
 
     const rows = `[...document.querySelectorAll("#chosen tr")].map((row) => row.innerText)`;
@@ -104,8 +102,7 @@ for (const medium of ["HTTP", "files"])
     }
     const compared = await page.evaluate(rows);
     assert.match(compared.at(-1), /2\.00 ms\s+6\.00 ms\s+3\.00 times$/, "the older run comes first");
-    await click(page, linkNamed("open", "#chosen"));
-    await arrive(good);
+    await follow(linkNamed("open", "#chosen"), good);
     await back("index.html");
     await page.until(`!document.getElementById("chosen").hidden`);
     assert.deepEqual(await page.evaluate(rows), compared);
