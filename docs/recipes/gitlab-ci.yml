@@ -5,7 +5,8 @@ faultline:
   # CHANGE: an image that has Node 26 or newer, and the tools that build your store. node:26 has no Go, so
   # for a fork of etcd, use an image that adds Go to it.
   image: node:26
-  # CHANGE: allow for your builds, plus the suite's budget of 20 minutes, plus 15 minutes for a run that hangs.
+  # CHANGE: allow for your builds, plus the suite's budget of 20 minutes, plus 10 minutes for `compare costs`, plus 15
+  # minutes for a run that hangs.
   timeout: 60 minutes
   rules: [{ if: $CI_MERGE_REQUEST_ID }]
   script:

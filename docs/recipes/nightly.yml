@@ -11,8 +11,8 @@ permissions:
 jobs:
   suite:
     runs-on: ubuntu-latest
-    # CHANGE: allow for your builds, plus the suite's budget, plus 15 minutes for a run that hangs, plus the timeout of
-    # the step "Find the commit".
+    # CHANGE: allow for your builds, plus the suite's budget, plus 10 minutes if it has `compare costs` of a built-in
+    # suite, plus 15 minutes for a run that hangs, plus the timeout of the step "Find the commit".
     timeout-minutes: 135
     outputs:
       save: ${{ steps.save.outcome }}
