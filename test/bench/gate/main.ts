@@ -1,6 +1,6 @@
 /**
- * Measures how much of etcd-ts a suite runs, and how many random one-line mutations it stops. docs/results/gate.md
- * has the results. Allow three hours on an idle machine: a stalled host can block a harmless mutation.
+ * Measures how much of etcd-ts a suite runs, and how many random one-line mutations it stops. README.md has the
+ * results. Allow three hours on an idle machine: a stalled host can block a harmless mutation.
  *
  *   npm run bench:gate -- draw --seed 4                    then label each mutation in the file that it names
  *   npm run bench:gate -- reach --skip soak --skip hunt    also lists the unreached code
@@ -19,12 +19,6 @@
  *
  * The first command freezes a copy of the build in the work folder, so another build needs a new folder. Every result
  * is stored there, and an interrupted command resumes. To repeat one run, delete its file in reach/ or runs/.
- *
- * To reproduce the published figures, give `draw` a checkout of their commit with `--from`, and replace the file that
- * it names with the labelled draw, draw-seed-4.json. Later commits have checks that its survivors suggested, so
- * measure those with another seed. For the same reason, the page's rate for real defects needs new fixes to undo. The
- * last ones were taken from etcd's changelogs and commits in the order of their hashes, without any drawn before, and
- * each failure of the build that had many of them undone was attributed to a defect by its content.
  */
 import { writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
