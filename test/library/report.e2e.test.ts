@@ -199,6 +199,7 @@ async function underNodeTest(t, options, body: string) {
 test("a subtest's failure, which node:test counts only after the hooks, fails the report", async (t) => {
   const { page } = await underNodeTest(t, { report: true }, 'await t.test("inner", () => { throw new Error("x"); });');
   assert.match(page, /<title>FAIL.*1 subtest failed/s);
+  assert.doesNotMatch(page, /outer(&quot;|") passed/);
 });
 
 test("the rejection of stop for an undecided threshold is not taken for the test's own failure", async (t) => {

@@ -17,6 +17,10 @@ export function testResultText({ test, error }: EndedTest): string {
   return `The test "${test}" failed: ${clip(error.message.replace(/\s+/g, " "), MESSAGE_MAX)}`;
 }
 
+export function failedTests(events: readonly RunEvent[]): readonly EndedTest[] {
+  return events.filter((event) => event.kind === "test-ended").filter(({ error }) => error !== undefined);
+}
+
 export function testEvidence(events: readonly RunEvent[]): readonly Evidence[] {
   return events
     .filter((event) => event.kind === "test-ended")

@@ -2,7 +2,7 @@
 
 import type { RunEvent } from "../../model/events.ts";
 import { clip, formatDuration, formatTimestamp } from "../../model/format.ts";
-import { type EndedTest, testResultText } from "../../model/tests.ts";
+import { type EndedTest, failedTests, testResultText } from "../../model/tests.ts";
 import { statusBadge } from "../document/badge.ts";
 import { type Html, html } from "../document/html.ts";
 import { factTable, folded } from "../document/table.ts";
@@ -32,14 +32,14 @@ export function testLanes(events: readonly RunEvent[]): LaneSet {
 
 /** A failure crosses every chart, so that the reader sees what preceded it. */
 export function failedTestMarks(events: readonly RunEvent[]): readonly Mark[] {
-  return failedTests(events).map(({ atNs }) => ({ at: atNs, kind: "alert", label: "test failed", target: "test" }));
+  return shownFailures(events).map(({ atNs }) => ({ at: atNs, kind: "alert", label: "test failed", target: "test" }));
 }
 
 /** The errors of the failed tests, and then all that the tests have recorded. Null if that is nothing. */
 export function testSection(events: readonly RunEvent[]): Html | null {
   const recorded = events.filter((event) => event.kind === "test-event" || event.kind === "test-ended");
   if (recorded.length === 0) return null;
-  const failed = failedTests(events);
+  const failed = shownFailures(events);
   const errors = failed.map(({ test, error }) => {
     const lines = [error?.message, ...(error?.stack ?? []).map((frame) => `    ${frame}`)];
     return html`<p>${statusBadge("FAIL")} <b>${test}</b></p><pre>${lines.join("\n")}</pre>`;
@@ -54,9 +54,6 @@ export function testSection(events: readonly RunEvent[]): Html | null {
   return html`${errors}<div class="events">${omissionNote(shown, recorded, "events")}${folded(rows, ROWS_OPEN, "events", factTable)}</div>`;
 }
 
-function failedTests(events: readonly RunEvent[]): readonly EndedTest[] {
-  return events
-    .filter((event) => event.kind === "test-ended")
-    .filter(({ error }) => error !== undefined)
-    .slice(0, SHOWN_MAX);
+function shownFailures(events: readonly RunEvent[]): readonly EndedTest[] {
+  return failedTests(events).slice(0, SHOWN_MAX);
 }
