@@ -5,7 +5,7 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import * as fs from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { readStage, type Stage } from "./dockerfile.ts";
 
 export const CLUSTER_SCRIPT = ".ci/kubernetes/cluster";
@@ -44,10 +44,15 @@ function link(target: string, root: string, path: string): void {
   fs.symlinkSync(target, join(root, path));
 }
 
-function placeProgram(program: string, root: string, path: string): void {
-  place(program, root, path);
+/**
+ * The shared libraries of a program, by their paths in an image. An image has neither this host's ld.so.conf nor its
+ * LD_LIBRARY_PATH, so each library also stands beside libc, where the loader always looks.
+ */
+function librariesOf(program: string): ReadonlyMap<string, string> {
   const libraries = spawnSync("ldd", [program], { encoding: "utf8" }).stdout.match(/\/\S+/g) ?? [];
-  for (const library of libraries) place(fs.realpathSync(library), root, library);
+  const folder = dirname(libraries.find((library) => basename(library) === "libc.so.6") ?? "/lib/libc.so.6");
+  const pathsOf = (library: string): readonly string[] => [library, join(folder, basename(library))];
+  return new Map(libraries.flatMap((library) => pathsOf(library).map((path) => [path, fs.realpathSync(library)])));
 }
 
 class Builder {
@@ -103,7 +108,10 @@ class Builder {
   #program(file: string, path: string): Blob {
     const real = fs.realpathSync(file);
     const { size, mtimeMs } = fs.statSync(real);
-    return this.#cachedLayer(`${real} ${size} ${mtimeMs} ${path}`, (root) => placeProgram(real, root, path));
+    const files = [[path, real], ...librariesOf(real)] as const;
+    return this.#cachedLayer(`${size} ${mtimeMs} ${files}`, (root) => {
+      for (const [target, source] of files) place(source, root, target);
+    });
   }
 
   /** What `npm ci --omit=dev` would install for the lock file, taken from the checkout's node_modules. */
