@@ -7,7 +7,8 @@ export interface Clock {
   /** Milliseconds since the Unix epoch, for display and for IDs. May jump. */
   wallMs(): number;
   /**
-   * Runs `action` once, after at least `delayMs` of monotonic time. The caller must cancel a timer it no longer needs.
+   * Runs `action` once, after at least `delayMs` of monotonic time, which may be negative if the action is overdue. The
+   * caller must cancel a timer it no longer needs.
    */
   after(delayMs: number, action: () => void): Timer;
 }

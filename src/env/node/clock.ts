@@ -19,7 +19,8 @@ export const nodeClock: Clock = {
       else action();
     };
     const wait = (ms: number): NodeJS.Timeout => setTimeout(fire, Math.min(Math.ceil(ms), TIMER_MAX_MS));
-    let timer = wait(delayMs);
+    // Node prints a warning for a negative delay.
+    let timer = wait(Math.max(0, delayMs));
     return { cancel: () => clearTimeout(timer) };
   },
 };

@@ -12,6 +12,12 @@ test("a timer never fires early, even by a fraction of a millisecond", async () 
   }
 });
 
+test("an overdue timer fires without a warning from Node", async (t) => {
+  const warn = t.mock.method(process, "emitWarning", () => {});
+  await new Promise<void>((resolve) => nodeClock.after(Number.NEGATIVE_INFINITY, resolve));
+  assert.equal(warn.mock.callCount(), 0);
+});
+
 test("a delay beyond setTimeout's maximum does not fire immediately", async () => {
   const ran: string[] = [];
   const months = nodeClock.after(2 ** 33, () => ran.push("months"));
