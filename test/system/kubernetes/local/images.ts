@@ -49,8 +49,10 @@ function link(target: string, root: string, path: string): void {
  * LD_LIBRARY_PATH, so each library also stands beside libc, where the loader always looks.
  */
 function librariesOf(program: string): ReadonlyMap<string, string> {
-  const libraries = spawnSync("ldd", [program], { encoding: "utf8" }).stdout.match(/\/\S+/g) ?? [];
+  const libraries: string[] = spawnSync("ldd", [program], { encoding: "utf8" }).stdout.match(/\/\S+/g) ?? [];
   const folder = dirname(libraries.find((library) => basename(library) === "libc.so.6") ?? "/lib/libc.so.6");
+  // Native addons that were built for an older glibc still link to this part of it, although Node does not.
+  if (libraries.length > 0) libraries.push(join(folder, "librt.so.1"));
   const pathsOf = (library: string): readonly string[] => [library, join(folder, basename(library))];
   return new Map(libraries.flatMap((library) => pathsOf(library).map((path) => [path, fs.realpathSync(library)])));
 }
