@@ -50,15 +50,18 @@ test("20 MB reach a pod and come back, a fetch past its limit leaves nothing, th
 
   await assert.rejects(sendFiles(namespace, "p", "/tmp/in", new Map()), /^KubernetesError: pod p has ended$/);
 
-  const hard = "limits.cpu=4,limits.memory=8Gi";
-  await kubectl(["create", "quota", "limits", "--hard", hard, "--namespace", namespace.name]);
-  await kubectl(["wait", "quota/limits", "--for=jsonpath={.status.used}", "--namespace", namespace.name]);
+  const setQuota = async (name: string, hard: string): Promise<void> => {
+    await kubectl(["create", "quota", name, "--hard", hard, "--namespace", namespace.name]);
+    // The API server enforces a quota only after its controller has written the status.
+    await kubectl(["wait", `quota/${name}`, "--for=jsonpath={.status.used}", "--namespace", namespace.name]);
+  };
+  await setQuota("limits", "limits.cpu=4,limits.memory=8Gi");
   const pod = { metadata: { name: "limited" }, spec: { ...basePodSpec(settings), containers: containers as object[] } };
   const template = await new PodAdmitter(namespace).adapt(pod, signal);
   assert.deepEqual(template.spec.containers?.[0]?.resources?.limits, { cpu: "1000m", memory: "2048Mi" });
   await new PodAdmitter(namespace).create(pod, signal);
 
-  await kubectl(["create", "quota", "none", "--hard", "pods=0", "--namespace", namespace.name]);
+  await setQuota("none", "pods=0");
   const another = namespace.create("pods", { ...template, metadata: { name: "q" } });
   await assert.rejects(another, /^KubernetesError: a resource quota is in the way: .*exceeded quota: none/);
 });
