@@ -202,7 +202,7 @@ async function offerLoad(subject: Subject, prng: Prng, durationMs: number): Prom
   const results: Promise<Error | null>[] = [];
   const startMs = performance.now();
   for (let dueMs = startMs; dueMs < startMs + durationMs; dueMs += prng.exponential(1000 / RATE_PER_SECOND)) {
-    while (performance.now() < dueMs) await delay(dueMs - performance.now());
+    while (performance.now() < dueMs) await delay(Math.max(0, dueMs - performance.now()));
     results.push(sendAny(subject, prng).finally(() => latency.record((performance.now() - dueMs) * 1e6)));
   }
   const failure = (await Promise.all(results)).find((error) => error !== null);
