@@ -90,7 +90,8 @@ describe("maintenance by another tool", { concurrency: true }, () => {
 
   nightlyTest("a restart that loses the data is a violation", async (t) => {
     const { servers, run } = await watchedCluster(t, "12s");
-    await run.waitForStderr(/steady 5\/12 s/);
+    // A hundred successful requests include writes that the restart can lose.
+    await run.waitForStderr(/steady .* [\d,]{3,} ok/);
     await Promise.all(servers.map((server) => server.kill("SIGKILL")));
     for (const { dataDirectory } of servers) rmSync(dataDirectory, { recursive: true });
     await startAll(servers);
