@@ -1,4 +1,8 @@
-/** The gate's entry `interruptions` makes a snapshot arrive while its receiver is compacting. */
+/**
+ * The gate's entry `interruptions` makes a snapshot arrive while its receiver is compacting. The two overlap only if a
+ * compaction reaches the receiver before it is stopped, and the snapshot follows its restart within about 6 s, so these
+ * tests need a quiet host.
+ */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
