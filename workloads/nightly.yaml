@@ -10,6 +10,7 @@ targets: [ts, etcd, etcd@3.7.3]
 reference: etcd@3.7.3
 
 # Each plan runs once on each target, and its metrics are compared with those of earlier suite runs.
+# `request.steady.cpu` includes warming up: in a plan with faults, `steady` is only the seconds before the first one.
 plans:
   # These two run long enough to measure the CPU cost of a warm server.
   - plan: reads
@@ -20,24 +21,27 @@ plans:
       - get-linearizable.linearizable-capacity.throughput
       - get-serializable.steady.p99
       - get-linearizable.steady.p99
+      - request.steady.cpu
   - plan: mixed
     duration: 60s
-    metrics: [request.steady.warm-cpu]
+    metrics: [request.steady.warm-cpu, request.steady.cpu]
   - plan: watch-fan-out
-    metrics: [watch.steady.p99]
+    metrics: [watch.steady.p99, request.steady.cpu]
   - plan: lease-churn
-    metrics: [put.steady.p99, keepalive.steady.p50, grant.steady.p50, revoke.steady.p50]
+    metrics: [put.steady.p99, keepalive.steady.p50, grant.steady.p50, revoke.steady.p50, request.steady.cpu]
   # The leader is partitioned from its peers.
   - plan: quickstart
-    metrics: [put.run.outage, get-linearizable.run.outage]
+    metrics: [put.run.outage, get-linearizable.run.outage, request.steady.cpu]
     # The partition lasts 13 s, and its heal would end a longer outage.
     thresholds: [put.run.outage < 10s]
   - plan: kubernetes
-    metrics: [update.steady.p99, update.run.outage, list.steady.p50, list-unpaged.steady.p50]
+    metrics: [update.steady.p99, update.run.outage, list.steady.p50, list-unpaged.steady.p50, request.steady.cpu]
   # The whole API under faults. Old releases of Go etcd have known bugs in the watches that it opens.
   - plan: api
     targets: [ts, etcd@3.7.3]
+    metrics: [request.steady.cpu]
   # Locks and historical reads. Old releases of Go etcd diverge on the latter (etcd issue 18667).
+  # A kill ends this plan's `steady`, so the members' CPU time cannot be read at its end.
   - plan: locks
     targets: [ts, etcd@3.7.3]
     metrics: [handover.steady.p50]
@@ -67,9 +71,6 @@ compare:
 
 # Repeated with new seeds until the budget is spent.
 search: [faults]
-
-# This includes warming up: in a plan with faults, `steady` is only the seconds before the first one.
-metrics: [request.steady.cpu]
 
 # A confirmed regression in any of these metrics fails the suite until it is fixed, or listed here as the report suggests.
 regressions: fail

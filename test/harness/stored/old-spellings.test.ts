@@ -64,7 +64,7 @@ test("a file of thresholds is read in the standard spelling", async (t) => {
  * starts new series, and an unfinished run of such a suite starts again.
  */
 const CHANGED: Readonly<Record<string, string>> = {
-  nightly: "its limit on the outage fell from 15 s to 10 s",
+  nightly: "its limit on the outage fell from 15 s to 10 s, and `locks` no longer tracks its CPU time",
   release: "its plans have more checks",
 };
 
