@@ -72,7 +72,7 @@ compare:
 # Repeated with new seeds until the budget is spent.
 search: [faults]
 
-# A confirmed regression in any of these metrics fails the suite until it is fixed, or listed here as the report suggests.
+# A confirmed regression in any tracked metric fails the suite until it is fixed, or listed here as the report suggests.
 regressions: fail
 accepted: []
 

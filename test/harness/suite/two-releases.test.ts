@@ -1,4 +1,4 @@
-/** Two real nights of the suite `nightly` in one folder: the first by 0.9.0, and the second by 0.10.0. */
+/** Two real nights of the suite `nightly` in one folder: the first by 0.9.0, and the second by 0.10.0 at 46d01cd5. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

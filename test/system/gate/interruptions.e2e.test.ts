@@ -1,7 +1,7 @@
 /**
- * The gate's entry `interruptions` makes a snapshot arrive while its receiver is compacting. The two overlap only if a
- * compaction reaches the receiver before it is stopped, and the snapshot follows its restart within about 6 s, so these
- * tests need a quiet host.
+ * The gate's entry `interruptions` makes a snapshot arrive while its receiver is compacting. A compaction must reach
+ * the receiver before that member is stopped, and the snapshot must arrive within about 6 s of the member's restart, so
+ * these tests need a quiet host.
  */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
