@@ -1,6 +1,6 @@
 /**
  * `npm run build`: brings dist up to date with src and, given `--tests`, with test. It runs in the package's root
- * before anything is compiled, so the npm script translates it with esbuild first.
+ * before anything is compiled, straight from the source.
  */
 
 import { spawnSync } from "node:child_process";

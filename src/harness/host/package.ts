@@ -1,11 +1,15 @@
 /** The location and version of the installed faultline package. */
 import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
+/** Node can run a test straight from the source, which is one folder nearer to the package's root than dist/src is. */
+const PATH_TO_ROOT = import.meta.url.endsWith(".ts") ? "../../../" : "../../../../";
+
 /** The package's root folder, which holds dist/src. */
-export const PACKAGE_FOLDER: string = fileURLToPath(new URL("../../../../", import.meta.url));
+export const PACKAGE_FOLDER: string = fileURLToPath(new URL(PATH_TO_ROOT, import.meta.url));
 
 export function faultlineVersion(): string {
-  const text = readFileSync(new URL("../../../../package.json", import.meta.url), "utf8");
+  const text = readFileSync(join(PACKAGE_FOLDER, "package.json"), "utf8");
   return (JSON.parse(text) as { version: string }).version;
 }
