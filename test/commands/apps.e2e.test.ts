@@ -27,7 +27,7 @@ async function run(
   const { code, stdout, stderr } = await workspace.run("--trust").ended;
   const [folder] = workspace.runs();
   ok(folder !== undefined && existsSync(join(folder, "verdict.json")), stdout + stderr);
-  // These instances are wrong however slow the host is, but on a starved one the checks could not know that.
+  // These instances are wrong however slow the host is, but on one that stalls the checks could not know that.
   writeSamples(folder, { ...readSamples(folder), starvation: [] });
   if (isBuggy) equal((await faultline("check", folder)).code, 2);
   const results = readVerdict(folder).checks.map(({ check, verdict, findings }) => [

@@ -9,7 +9,7 @@ import { stallsWithin, wasLimitedByHost } from "../metrics/limits.ts";
 import { SpanSet } from "../metrics/span-set.ts";
 import { reachedCpuLimit } from "../model/cores.ts";
 import type { Plan } from "../model/plan.ts";
-import type { Starvation } from "../model/samples.ts";
+import type { HostStall } from "../model/samples.ts";
 import { hostLimit, limitText } from "../report/text/limit.ts";
 import { pidsOf } from "../run/observe/host-meter.ts";
 import { WaitMeter } from "../run/observe/wait-meter.ts";
@@ -30,11 +30,11 @@ export function waitMeterOf(clusters: readonly Cluster[], { resources }: Plan): 
 
 /** Describes the host's stalls during these rounds. Null if they were too short to limit the result. */
 export function hostLimitText(
-  starvation: readonly Starvation[],
+  hostStalls: readonly HostStall[],
   rounds: readonly Span[],
   hiddenCpuLimit?: number,
 ): string | null {
-  const stalls = stallsWithin(starvation, rounds);
+  const stalls = stallsWithin(hostStalls, rounds);
   const stalledNs = lengthOf(new SpanSet(stalls).spans);
   if (!wasLimitedByHost({ durationNs: lengthOf(rounds), stalledNs })) return null;
   const host = { ...inspectMachine(), ...(hiddenCpuLimit !== undefined && { hiddenCpuLimit }) };

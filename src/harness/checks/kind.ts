@@ -4,7 +4,7 @@ import type { App } from "../apps/model/app.ts";
 import type { AppRecord } from "../apps/model/checks.ts";
 import type { RunHistory } from "../history/run-history.ts";
 import type { RunEvent } from "../model/events.ts";
-import type { Starvation } from "../model/samples.ts";
+import type { HostStall } from "../model/samples.ts";
 import type { CheckResult, Finding } from "../model/verdict.ts";
 import type { CheckSpec } from "../plan/checks.ts";
 import type { Analysis } from "./analysis.ts";
@@ -64,7 +64,7 @@ type Observation = Pick<Extract<RunEvent, { kind: "observed" }>, "members" | "te
 export interface AppEvidence {
   readonly planned: readonly App[];
   readonly records: readonly AppRecord[];
-  readonly starvation: readonly Starvation[];
+  readonly hostStalls: readonly HostStall[];
 }
 
 /** @internal */

@@ -28,7 +28,7 @@ export interface Scheduler {
 
 /**
  * On a busy host the generator keeps its normal priority, because its delays are the evidence that the members are
- * starved too. The owner must call `stop`.
+ * stalled too. The owner must call `stop`.
  */
 export class GeneratorPriority {
   /** Loads in one process share a thread, so none of them may change its priority for the others. */

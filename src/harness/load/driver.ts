@@ -9,7 +9,7 @@ import type { PhaseGroup } from "../model/alternation.ts";
 import type { RecordedKeyValue } from "../model/calls.ts";
 import type { RecordCustom } from "../model/history.ts";
 import type { Phase } from "../model/plan.ts";
-import type { Starvation } from "../model/samples.ts";
+import type { HostStall } from "../model/samples.ts";
 import { recordedKeyValue } from "./call-messages.ts";
 import type { CatchUpOptions } from "./catch-up.ts";
 import { continueLoad, type LoadObserver } from "./continued-load.ts";
@@ -106,8 +106,8 @@ export class LoadDriver {
   }
 
   /** The intervals in which a worker got too little CPU time. They may overlap. */
-  get workerStarvation(): readonly Starvation[] {
-    return this.#senders.pool?.starvation ?? [];
+  get workerStalls(): readonly HostStall[] {
+    return this.#senders.pool?.hostStalls ?? [];
   }
 
   /**

@@ -1,7 +1,7 @@
 /** Decides whether something other than the store limited the metrics of an interval. */
 import { sum } from "../../base/sum.ts";
 import type { EnvironmentQualifier, Saturation } from "../model/qualifiers.ts";
-import type { Environment, IntervalSummary, Samples, Starvation } from "../model/samples.ts";
+import type { Environment, HostStall, IntervalSummary, Samples } from "../model/samples.ts";
 import type { Span } from "./intervals.ts";
 import { SpanSet } from "./span-set.ts";
 
@@ -62,7 +62,7 @@ export function wasLimitedByHost({
 }
 
 /** The parts of the stalls that lie in these spans. */
-export function stallsWithin(starvation: readonly Starvation[], spans: readonly Span[]): readonly Starvation[] {
+export function stallsWithin(stalls: readonly HostStall[], spans: readonly Span[]): readonly HostStall[] {
   const time = new SpanSet(spans);
-  return starvation.flatMap((stall) => time.partsIn(stall).map((part) => ({ ...stall, ...part })));
+  return stalls.flatMap((stall) => time.partsIn(stall).map((part) => ({ ...stall, ...part })));
 }

@@ -5,10 +5,10 @@
  */
 import { assert } from "../../base/assert.ts";
 import { sum } from "../../base/sum.ts";
+import { UNTHROTTLED_SHARE_MIN } from "../model/host-stalls.ts";
 import type { OperationClass } from "../model/operations.ts";
 import type { Phase } from "../model/plan.ts";
 import type { RequestSummary } from "../model/samples.ts";
-import { UNTHROTTLED_SHARE_MIN } from "../model/starvation.ts";
 import { type Interval, lengthOf, type Span, type TimedPhase } from "./intervals.ts";
 import type { SpanSet } from "./span-set.ts";
 

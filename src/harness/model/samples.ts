@@ -397,15 +397,15 @@ export interface Outage {
   readonly endNs: number;
 }
 
-export const STARVATION_CAUSES = ["freeze", "stop", "neighbours", "steal", "throttling", "slow-disk"] as const;
+export const STALL_CAUSES = ["freeze", "stop", "neighbours", "steal", "throttling", "slow-disk"] as const;
 
 /** A period in which the host withheld CPU or disk time from the run. */
-export interface Starvation {
+export interface HostStall {
   readonly startNs: number;
   readonly endNs: number;
   readonly resource: "cpu" | "disk";
   /** Absent if faultline only saw its own timers or syncs delayed, and in runs of earlier versions. */
-  readonly cause?: (typeof STARVATION_CAUSES)[number];
+  readonly cause?: (typeof STALL_CAUSES)[number];
 }
 
 /** The properties of the host that affect performance. */
@@ -498,7 +498,7 @@ export interface Samples extends Episodes {
   /** For how long the load generator had real-time priority. Absent in runs of earlier versions. */
   readonly realTimeNs?: number;
   /** The periods in which the host was short of CPU or disk time. Absent in runs of earlier versions. */
-  readonly starvation?: readonly Starvation[];
+  readonly starvation?: readonly HostStall[];
   /** The periods in which the run itself used up the usable cores. Absent in runs of earlier versions. */
   readonly cpuSaturation?: readonly { readonly startNs: number; readonly endNs: number }[];
   /** Number of dropped requests: scheduled, but not sent because too many were in flight. */

@@ -4,9 +4,9 @@
  */
 
 import { STEP_DOWN_MS } from "../apps/model/checks.ts";
+import { UNTHROTTLED_SHARE_MIN } from "../model/host-stalls.ts";
 import type { WaiverName } from "../model/outcome.ts";
 import { UNSEEN_GROWTH_BYTES } from "../model/quota.ts";
-import { UNTHROTTLED_SHARE_MIN } from "../model/starvation.ts";
 import { WAIVER_LIMITS } from "./waivers.ts";
 
 interface WaiverRule {

@@ -7,7 +7,7 @@ import type { RunEvent } from "../../../src/harness/model/events.ts";
 import { evidenceOfPart } from "../../../src/harness/model/outcome.ts";
 import { decideSuiteRun } from "../../../src/harness/suite/result/outcome.ts";
 import { checkOne } from "./check-one.ts";
-import { evidenceOf, fault, INTERNAL, kindOf, S, starved } from "./liveness/scenario.ts";
+import { evidenceOf, fault, INTERNAL, kindOf, S, shortOfCpu } from "./liveness/scenario.ts";
 
 const OF_ADMIN = { atNs: 30 * S, fault: "admin", member: "n2" };
 
@@ -16,20 +16,20 @@ function unserved(method: string): RunEvent {
 }
 
 test("an unserved request fails liveness even during a fault or a stall, since its member served writes", () => {
-  const [found] = evidenceOf({ events: [unserved("MemberPromote"), ...fault(1, 35)], starvation: starved(1, 35) });
+  const [found] = evidenceOf({ events: [unserved("MemberPromote"), ...fault(1, 35)], hostStalls: shortOfCpu(1, 35) });
   assert.deepEqual([found?.kind, found?.outages[0].what], ["liveness", "MemberPromote"]);
   assert.match(found?.summary ?? "", /MemberPromote failed 3 times in a row in 21\.0 s through n2/);
 });
 
 test("a scan of the store is excused only by a fault or a stall at the same time", () => {
   const scan = unserved("Defragment");
-  assert.equal(kindOf({ events: [scan, ...fault(1, 5)], starvation: starved(1, 5) }), "liveness");
+  assert.equal(kindOf({ events: [scan, ...fault(1, 5)], hostStalls: shortOfCpu(1, 5) }), "liveness");
   assert.equal(kindOf({ events: [scan, ...fault(1, 35)] }), "pass,warning");
-  assert.equal(kindOf({ events: [scan], starvation: starved(1, 35) }), "inconclusive");
+  assert.equal(kindOf({ events: [scan], hostStalls: shortOfCpu(1, 35) }), "inconclusive");
 });
 
 test("a failure that a stall leaves undecided leads the headlines with its symptom", () => {
-  const liveness = evidenceOf({ events: [unserved("Defragment")], starvation: starved(1, 35) });
+  const liveness = evidenceOf({ events: [unserved("Defragment")], hostStalls: shortOfCpu(1, 35) });
   const doubts = [{ cause: "fault-unverified", text: "fault admin could not be verified" }];
   const input = { planned: [], checks: [], crashed: [], interruptedBy: null, doubts, liveness };
   const { headline, outcome } = combine(input);
@@ -43,7 +43,7 @@ test("an error of a scan is excused by no delay, but by another fault on its mem
   const scan = { ...unserved("Defragment"), reason: "boom", isError: true };
   const [injected, healed] = fault(1, 35);
   const kindBeside = (other, ...more) => kindOf({ events: [scan, { ...injected, ...other }, healed, ...more] });
-  assert.equal(kindOf({ events: [scan], starvation: starved(1, 35) }), "liveness");
+  assert.equal(kindOf({ events: [scan], hostStalls: shortOfCpu(1, 35) }), "liveness");
   assert.equal(kindBeside({ members: ["n1"] }), "liveness");
   assert.equal(kindBeside({ members: ["n2"], onlyDelays: true }), "liveness");
   assert.equal(kindBeside({ members: ["n2"] }, { atNs: 2 * S, kind: "calls-started", fault: "cut" }), "liveness");
@@ -52,7 +52,7 @@ test("an error of a scan is excused by no delay, but by another fault on its mem
 
 test("nothing excuses a corrupt backup", () => {
   const events = [{ ...OF_ADMIN, kind: "backup-corrupt", bytes: 4096 }, ...fault(1, 35)];
-  const [found] = evidenceOf({ events, starvation: starved(1, 35) });
+  const [found] = evidenceOf({ events, hostStalls: shortOfCpu(1, 35) });
   assert.deepEqual([found?.kind, found?.outages[0].what], ["liveness", "Snapshot"]);
 });
 

@@ -69,7 +69,7 @@ export function inEpochs(
     const liveness = options.liveness && {
       ...options.liveness,
       account: options.liveness.account && ended(options.liveness.account),
-      starvation: options.liveness.starvation.filter(
+      hostStalls: options.liveness.hostStalls.filter(
         ({ endNs }) => isLast || (endNs >= fromNs - STALL_REACH_NS && endNs < untilNs),
       ),
       intervals: options.liveness.intervals

@@ -114,7 +114,7 @@ test("an expiry is overdue despite a wall jump, and later by the rate of a slow 
       deadlineMs: 2000,
       clockRates: clockRatesOf(faults, kinds),
     };
-    return checkLiveness(run, { ...limits, intervals: [], faults, hasQuota: false, starvation: [] })[0]?.kind;
+    return checkLiveness(run, { ...limits, intervals: [], faults, hasQuota: false, hostStalls: [] })[0]?.kind;
   };
   assert.deepEqual([kindOf({ jump: 1000 }, 8.9), kindOf({ jump: 1000 }, 9.1)], ["pass", "liveness"]);
   assert.deepEqual([kindOf({ rate: 0.5 }, 17.9), kindOf({ rate: 0.5 }, 18.1)], ["pass", "liveness"]);

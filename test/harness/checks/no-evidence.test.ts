@@ -74,7 +74,7 @@ for (const { name } of CHECK_KINDS)
   test(`${name} is inconclusive without evidence`, () => {
     for (const [what, history] of Object.entries(HISTORIES))
       for (const records of APP_RECORDS) {
-        const apps = { planned: [APP], records, starvation: [] };
+        const apps = { planned: [APP], records, hostStalls: [] };
         const { verdict, cause, summary } = checkOne(name, { header, ...history }, { apps });
         assert.deepEqual([verdict, cause], ["unknown", "nothing-to-check"], `${what}: ${summary}`);
       }

@@ -46,7 +46,7 @@ describe("a broken store", { concurrency: true }, () => {
         "--verbose",
         ...flags,
       );
-      // A starved host can make the same evidence inconclusive, or only the errors of the load beside it.
+      // A stall of the host can make the same evidence inconclusive, or only the errors of the load beside it.
       const isStalled = /^VERDICT INCONCLUSIVE/m.test(stdout) && stdout.includes("The host stalled");
       assert.equal(code, isStalled ? 3 : 1, stdout + stderr);
       assert.match(stdout, cause);

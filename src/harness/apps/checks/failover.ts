@@ -39,7 +39,7 @@ export const APP_FAILOVER: CheckKind = appCheck({
   description:
     "While no fault is active, a lock that is not idle is never without a holder for longer than `leads.within`.",
   requires: ["leads", ({ leads }) => leads !== undefined],
-  check({ app, records, events, starvation }) {
+  check({ app, records, events, hostStalls }) {
     const leads = app.leads as Leads;
     const locks = locksOf(records, events);
     const holds = locks.flatMap((lock) => lock.holds);
@@ -54,11 +54,11 @@ export const APP_FAILOVER: CheckKind = appCheck({
     if (desertedNs(app, records) !== null && locks.some((lock) => !lock.holds.at(-1)?.isVoluntary))
       doubts.push("every instance exited for good");
     const findings: Finding[] = [];
-    const starved: Span[] = [];
+    const stalled: Span[] = [];
     for (const vacancy of vacanciesOf(app, locks, records, events)) {
       const { lock, last, startNs, endNs } = vacancy;
       const allowedNs = limitNs(app, lock.ttlMs);
-      const isLate = exceeds(vacancy, allowedNs, starvation);
+      const isLate = exceeds(vacancy, allowedNs, hostStalls);
       if (isLate === "no") {
         if (vacancy.isPending) doubts.push("the run ended without a holder");
         continue;
@@ -69,14 +69,14 @@ export const APP_FAILOVER: CheckKind = appCheck({
         doubts.push(`${text}, and its TTL was not seen; set \`leads.within\``);
       else if (app.probe !== undefined && hasRelease(records, vacancy))
         doubts.push(`${text}, and the probes may have missed short holds`);
-      else if (isLate === "starved") starved.push(vacancy);
+      else if (isLate === "stalled") stalled.push(vacancy);
       else {
         const none = plainStep(app.name, vacancy, "holder", "none");
         findings.push(findingOf({ class: "no holder", text, atNs: startNs + allowedNs }, none, holdStep(last)));
       }
     }
     const situations = [{ tests: "failover", needs: "a holder that lost the lock", arose }];
-    return { ...report, findings, doubts, starved, situations };
+    return { ...report, findings, doubts, stalled, situations };
   },
 });
 

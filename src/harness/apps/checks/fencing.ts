@@ -16,7 +16,7 @@ export const APP_FENCING: CheckKind = appCheck({
   description: "The fencing tokens of an application's holders grow in the order of acquisition.",
   requires: ["leads.token", ({ leads }) => leads?.token !== undefined],
   check(history) {
-    const { app, records, events, starvation } = history;
+    const { app, records, events, hostStalls } = history;
     const leads = app.leads as Leads;
     const delayNs = leads.outputDelayMs * 1e6;
     const reasons = new StepDownReasons(history);
@@ -28,7 +28,7 @@ export const APP_FENCING: CheckKind = appCheck({
     const warnings: string[] = [];
     const stepDowns: string[] = [];
     const findings: Finding[] = [];
-    const starved: Span[] = [];
+    const stalled: Span[] = [];
     let tokens = 0;
     for (const lock of locks) {
       const owners = new Map<bigint, LockHold>();
@@ -54,12 +54,12 @@ export const APP_FENCING: CheckKind = appCheck({
         const whyUnknown = reasons.whyUnknown(atNs);
         const isOwedTime = reason !== null || whyUnknown !== null;
         const lateness = [
-          isOwedTime ? "no" : exceeds(overtaken, delayNs, starvation),
-          ...hold.acting.map((span) => exceeds(span, stepDownNs(leads, span.startNs, [hold]) + delayNs, starvation)),
+          isOwedTime ? "no" : exceeds(overtaken, delayNs, hostStalls),
+          ...hold.acting.map((span) => exceeds(span, stepDownNs(leads, span.startNs, [hold]) + delayNs, hostStalls)),
         ];
         const found = { class: isShared ? "reused token" : "token regression", text, atNs };
         if (isShared || lateness.includes("yes")) findings.push(findingOf(found, holdStep(hold), holdStep(other)));
-        else if (lateness.includes("starved")) starved.push(hold);
+        else if (lateness.includes("stalled")) stalled.push(hold);
         else if (reason !== null) stepDowns.push(`${text}, for no longer than the time allowed to step down.`);
         else if (atNs - other.startNs <= delayNs) warnings.push(`${text}, which late output can explain.`);
         else doubts.push(`${text}, and whether a lease had ended is unknown: ${whyUnknown}`);
@@ -69,6 +69,6 @@ export const APP_FENCING: CheckKind = appCheck({
     const arose = locks.some(({ holds }) => holds.length > 1);
     const situations = [{ tests: "fencing", needs: "a second hold of the lock", arose }];
     const summary = plural(tokens, "token");
-    return { summary, checked: tokens, findings, warnings, stepDowns, doubts, starved, situations };
+    return { summary, checked: tokens, findings, warnings, stepDowns, doubts, stalled, situations };
   },
 });

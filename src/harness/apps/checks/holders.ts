@@ -31,7 +31,7 @@ export const APP_EXCLUSION: CheckKind = appCheck({
   description: "No two instances of an application act as the holder for longer than the time to step down.",
   requires: ["leads", ({ leads }) => leads !== undefined],
   check(history) {
-    const { app, records, events, starvation } = history;
+    const { app, records, events, hostStalls } = history;
     const leads = app.leads as Leads;
     const delayNs = leads.outputDelayMs * 1e6;
     const reasons = new StepDownReasons(history);
@@ -42,7 +42,7 @@ export const APP_EXCLUSION: CheckKind = appCheck({
     const hint = patternHint(leads, holds);
     const stepDowns: string[] = [];
     const findings: Finding[] = [];
-    const starved: Span[] = [];
+    const stalled: Span[] = [];
     for (const lock of locks) {
       const unexplained: Overlap[] = [];
       for (const overlap of overlapsOf(lock.holds)) {
@@ -53,7 +53,7 @@ export const APP_EXCLUSION: CheckKind = appCheck({
         const allowedNs = isOwedTime ? stepDownNs(leads, sinceNs, [former, next]) : 0;
         if (!isExplained(overlap, reason, allowedNs, lock)) unexplained.push(overlap);
         const isShort = endNs - startNs <= delayNs;
-        const isLate = exceeds({ startNs: sinceNs, endNs }, allowedNs + delayNs, starvation);
+        const isLate = exceeds({ startNs: sinceNs, endNs }, allowedNs + delayNs, hostStalls);
         // Without a loss, a short overlap is only late output, which any fault on a busy lock may meet.
         const isHandover = isShort && !hasLost(former, startNs) && !hasLost(next, startNs);
         const fault = isHandover ? null : interruptions.find(overlap, former, next, sinceNs + allowedNs + delayNs);
@@ -61,7 +61,7 @@ export const APP_EXCLUSION: CheckKind = appCheck({
         const both = `${former.acquired.instance} and ${next.acquired.instance} both ${ledText(lock)} for ${formatRoughDuration(endNs - startNs)} from ${formatTimestamp(startNs)}`;
         const since = sinceNs < startNs ? ` from ${formatTimestamp(sinceNs)}` : "";
         const allowed = `the ${formatRoughDuration(allowedNs)} allowed to step down${since}`;
-        if (isLate === "starved") starved.push(overlap);
+        if (isLate === "stalled") stalled.push(overlap);
         else if (isLate === "no" && fault !== null)
           doubts.push(`${both}, until fault ${fault} ended that within ${allowed}: start that fault later`);
         else if (isShort) doubts.push(`${both}, beyond ${allowed}, although no longer than \`leads.outputDelay\``);
@@ -77,7 +77,7 @@ export const APP_EXCLUSION: CheckKind = appCheck({
       doubts.push(...sharingDoubts(lock, unexplained));
     }
     const situations = situationsOf(locks, records);
-    return { summary: holdCount(holds), checked: holds.length, findings, stepDowns, doubts, starved, situations };
+    return { summary: holdCount(holds), checked: holds.length, findings, stepDowns, doubts, stalled, situations };
   },
 });
 

@@ -23,7 +23,7 @@ export interface AppHistory {
   /** The instances of all applications. A fault on anything else is a fault on the store. */
   readonly instances: ReadonlySet<string>;
   /** The times in which the host was too busy for timing to prove anything. */
-  readonly starvation: SpanSet;
+  readonly hostStalls: SpanSet;
 }
 
 /** A situation that a check needs. If it did not arise, the check warns, or is INCONCLUSIVE if it `isRequired`. */
@@ -45,8 +45,8 @@ export interface AppReport {
   readonly situations?: readonly NeededSituation[];
   /** Why the check cannot pass. */
   readonly doubts?: readonly string[];
-  /** The spans that would be violations if the host had not been starved in them. */
-  readonly starved?: readonly Span[];
+  /** The spans that would be violations if the host had not stalled in them. */
+  readonly stalled?: readonly Span[];
 }
 
 interface AppCheck extends Pick<CheckKind, "name" | "label" | "description"> {
@@ -63,14 +63,14 @@ export function appCheck({ requires: [key, has], check, ...labels }: AppCheck): 
     needsEvents: true,
     whyNotApplicable: ({ apps = [] }) => (apps.some(applies) ? null : `requires an application with \`${key}\``),
     check({ events }, { apps }) {
-      const { planned = [], records: all = [], starvation = [] } = apps ?? {};
+      const { planned = [], records: all = [], hostStalls = [] } = apps ?? {};
       const findings = new Findings(events);
       const instances = new Set(planned.flatMap(instanceNames));
       const reports = planned.filter(applies).map((app) => {
         const records = all.filter((record) => record.app === app.name);
         const report: AppReport =
           records.at(-1)?.kind === "ended"
-            ? check({ app, records, events, instances, starvation: new SpanSet(starvation) })
+            ? check({ app, records, events, instances, hostStalls: new SpanSet(hostStalls) })
             : { summary: "nothing checked", checked: 0, doubts: ["its records are incomplete"] };
         for (const finding of report.findings ?? []) findings.addFinding(finding);
         const situations = [...missedContact(app, { planned, records: all, events }), ...(report.situations ?? [])];
@@ -104,11 +104,11 @@ interface Conclusion extends Required<Pick<CheckResult, "summary" | "warnings" |
 }
 
 function concluded(app: string, report: AppReport): Conclusion {
-  const { checked, findings: [finding] = [], warnings = [], situations = [], doubts = [], starved = [] } = report;
+  const { checked, findings: [finding] = [], warnings = [], situations = [], doubts = [], stalled = [] } = report;
   const stepDowns = report.stepDowns ?? [];
   const missed = situations.filter(({ arose }) => !arose);
   const [doubt] = [
-    ...starved.map(stallDoubt),
+    ...stalled.map(stallDoubt),
     ...doubts.map((text): Doubt => ({ cause: "missing-data", text })),
     ...missed
       .filter(({ isRequired }) => isRequired)
@@ -155,10 +155,10 @@ export function ledText({ name }: Lock): string {
   return name === undefined ? "led" : `held ${JSON.stringify(name)}`;
 }
 
-/** Whether `span` is longer than `limitNs`: certainly, only with the time in which the host was starved, or not. */
-export function exceeds(span: Span, limitNs: number, starvation: SpanSet): "yes" | "starved" | "no" {
+/** Whether `span` is longer than `limitNs`: certainly, only with the time in which the host stalled, or not. */
+export function exceeds(span: Span, limitNs: number, hostStalls: SpanSet): "yes" | "stalled" | "no" {
   if (span.endNs - span.startNs <= limitNs) return "no";
-  return starvation.freeNs(span) > limitNs ? "yes" : "starved";
+  return hostStalls.freeNs(span) > limitNs ? "yes" : "stalled";
 }
 
 function stallDoubt({ startNs }: Span): Doubt {

@@ -14,24 +14,24 @@ import { type AppHistory, type AppReport, exceeds } from "./kind.ts";
 /** Without a limit, a longer lag is a warning. gRPC clients wait about a second before they reconnect. */
 const WARNING_MS = 2000;
 
-interface LagReport extends Required<Pick<AppReport, "findings" | "warnings" | "doubts" | "starved">> {
+interface LagReport extends Required<Pick<AppReport, "findings" | "warnings" | "doubts" | "stalled">> {
   /** Empty, or continues the summary of the check. */
   readonly summary: string;
 }
 
 export function lagReport(history: AppHistory): LagReport {
-  const { app, records, starvation } = history;
+  const { app, records, hostStalls } = history;
   const maxLagMs = app.view?.maxLagMs;
   const limitNs = (maxLagMs ?? WARNING_MS) * 1e6;
   const findings: Finding[] = [];
   const warnings: string[] = [];
   const doubts: string[] = [];
-  const starved: Span[] = [];
+  const stalled: Span[] = [];
   let longestNs = 0;
   for (const measured of recordsOfKind(records, "lag-measured")) {
     const { instance, isComplete } = measured;
     const lags = lagsOutsideFaults(history, measured).sort((a, b) => lengthNs(b) - lengthNs(a));
-    const late = lags.find((lag) => exceeds(lag, limitNs, starvation) === "yes");
+    const late = lags.find((lag) => exceeds(lag, limitNs, hostStalls) === "yes");
     if (lags[0] !== undefined) longestNs = Math.max(longestNs, lengthNs(lags[0]));
     const partial = `${instance} had its lag measured for only part of the run`;
     if (maxLagMs === undefined) {
@@ -40,10 +40,10 @@ export function lagReport(history: AppHistory): LagReport {
     } else {
       if (late !== undefined) findings.push(laggingView(instance, late, limitNs));
       if (!isComplete) doubts.push(partial);
-      starved.push(...lags.filter((lag) => exceeds(lag, limitNs, starvation) === "starved"));
+      stalled.push(...lags.filter((lag) => exceeds(lag, limitNs, hostStalls) === "stalled"));
     }
   }
-  return { summary: summaryOf(longestNs, records), findings, warnings, doubts, starved };
+  return { summary: summaryOf(longestNs, records), findings, warnings, doubts, stalled };
 }
 
 /** The check limits only the lag outside faults, which alone would pass for the longest of the run. */

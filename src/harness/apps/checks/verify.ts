@@ -17,12 +17,12 @@ export const APP_VERIFY: CheckKind = appCheck({
   label: "Verify command",
   description: "An application's `verify` command exits with 0 after the load.",
   requires: ["verify", ({ verify }) => verify !== undefined],
-  check({ app, records, starvation }) {
+  check({ app, records, hostStalls }) {
     const { each, withinMs } = verifyOf(app) as Verify;
     const runs = recordsOfKind(records, "verified");
     const doubts = runs.length < (each ? app.count : 1) ? ["the run ended before `verify`"] : [];
     const findings: Finding[] = [];
-    const starved: Span[] = [];
+    const stalled: Span[] = [];
     const codes: number[] = [];
     for (const { of: instance, code, output, startNs, atNs } of runs) {
       const span = { startNs, endNs: atNs };
@@ -35,7 +35,7 @@ export const APP_VERIFY: CheckKind = appCheck({
       codes.push(code);
       if (code === 0) continue;
       // As with a view, the application must have had at least half of its time.
-      if (withinMs !== undefined && exceeds(span, withinMs * 0.5e6, starvation) === "starved") starved.push(span);
+      if (withinMs !== undefined && exceeds(span, withinMs * 0.5e6, hostStalls) === "stalled") stalled.push(span);
       else {
         const waited = withinMs === undefined ? "" : ` after ${formatRoughDuration(atNs - startNs)}`;
         const outcome = last === "" ? `failed with code ${code} and no output` : `printed "${last}"`;
@@ -43,7 +43,7 @@ export const APP_VERIFY: CheckKind = appCheck({
         findings.push(findingOf({ class: "failed verification", text: `it ${outcome}${subject}${waited}` }, step));
       }
     }
-    return { summary: coverageText(app, each, codes), checked: runs.length, findings, doubts, starved };
+    return { summary: coverageText(app, each, codes), checked: runs.length, findings, doubts, stalled };
   },
 });
 

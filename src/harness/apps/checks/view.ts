@@ -17,20 +17,20 @@ export const APP_VIEW: CheckKind = appCheck({
   description: "Within `view.within` after the load, the keys that each instance has printed equal those of the store.",
   requires: ["view", ({ view }) => view !== undefined],
   check(history) {
-    const { app, records, starvation } = history;
+    const { app, records, hostStalls } = history;
     const compared = recordsOfKind(records, "compared");
     const doubts = recordsOfKind(records, "not-compared").map(({ instance, reason }) => `${instance} ${reason}`);
     const findings: Finding[] = [];
-    const starved: Span[] = [];
+    const stalled: Span[] = [];
     for (const record of compared) {
       const span = { startNs: record.startNs, endNs: record.atNs };
       const [first] = record.differences;
       if (first === undefined) {
         if (record.moving > 0)
           doubts.push(`${record.instance} never caught up on ${plural(record.moving, "changing key")}`);
-      } else if (exceeds(span, (app.view as View).withinMs * 0.5e6, starvation) === "starved")
+      } else if (exceeds(span, (app.view as View).withinMs * 0.5e6, hostStalls) === "stalled")
         // The instance had less than half of its time.
-        starved.push(span);
+        stalled.push(span);
       else findings.push(staleView(record, first));
     }
     if (compared.length === 0) doubts.push("no instance was compared at the end");
@@ -43,7 +43,7 @@ export const APP_VIEW: CheckKind = appCheck({
       // A stale view also lags, which adds nothing.
       warnings: findings.length > 0 ? [] : lag.warnings,
       doubts: [...doubts, ...lag.doubts],
-      starved: [...starved, ...lag.starved],
+      stalled: [...stalled, ...lag.stalled],
       situations: situationsOf(history),
     };
   },

@@ -225,7 +225,7 @@ class PairRunner {
   }
 
   #hasStalledSince(startNs: number): boolean {
-    const stalls = this.#waits?.starvation([], new SpanSet([])) ?? [];
+    const stalls = this.#waits?.stalls([], new SpanSet([])) ?? [];
     return hostLimitText(stalls, [{ startNs, endNs: nowNs() }]) !== null;
   }
 }

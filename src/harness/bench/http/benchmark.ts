@@ -131,7 +131,7 @@ async function measureModes(
       const used = membersCpuMicros(before, await cpuSeconds(cluster));
       total.cpuMicros = used === null || total.cpuMicros === null ? null : total.cpuMicros + used;
     }
-  const starvation = waits.starvation([], new SpanSet([]));
+  const hostStalls = waits.stalls([], new SpanSet([]));
   return totals.map(({ mode, reads: { tally, reasons, elapsedMs, busyMs, responses }, cpuMicros, spans }) => ({
     target: target.name,
     mode,
@@ -139,7 +139,7 @@ async function measureModes(
     errors: Object.fromEntries([...reasons].sort(([, a], [, b]) => b - a)),
     serverCpuMicrosPerOperation: cpuMicros === null || tally.ok === 0 ? null : cpuMicros / responses,
     generatorWasLimit: elapsedMs > 0 && isSaturated(busyMs / elapsedMs),
-    hostLimit: hostLimitText(starvation, spans, waits.hiddenCpuLimit),
+    hostLimit: hostLimitText(hostStalls, spans, waits.hiddenCpuLimit),
   }));
 }
 

@@ -1,5 +1,5 @@
 /** Decides which figures of the read-modes benchmark may describe a stalled or overloaded host instead of the store. */
-import { WINDOW_NS } from "../../host/starvation-meter.ts";
+import { WINDOW_NS } from "../../host/stall-meter.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import type { Samples } from "../../model/samples.ts";

@@ -77,7 +77,7 @@ function withFailover(coverage: Coverage, gap: Gap, { allowances }: LimitContext
   if (worst === undefined || errors <= Math.max(requests / 2, STRAY_ERRORS_MAX)) return counted;
   const failed = `${formatCount(errors)} of ${plural(requests, "request")} to the remaining quorum failed in ${gap.interval.name}`;
   const text = `${failed}, but fewer than ${ERRORS_MIN} of any shape; most frequent error: ${oneLine(worst.reason)}`;
-  const isStalled = sum(failing.map(({ starved }) => starved)) === errors;
+  const isStalled = sum(failing.map(({ stalled }) => stalled)) === errors;
   return { ...counted, failedFailover: coverage.failedFailover ?? { text, isStalled } };
 }
 

@@ -146,7 +146,7 @@ function* excessesIn(
       const limit = effectiveLimit(rate, allowances);
       // A threshold bounds the errors of a whole interval, and lets one window have them all.
       if (isWindow && limit > ERROR_RATE_MAX) continue;
-      const explained = hangsAlone(rate, rates, stalls) ? rate.halted : rate.starved - rate.isolated;
+      const explained = hangsAlone(rate, rates, stalls) ? rate.halted : rate.stalled - rate.isolated;
       const facts = { sinceNs: rate.sinceNs, members: failingMembers(rate), errorClass: classifyError(rate.reason) };
       yield {
         subject: `${gap.startNs} ${shapeLabel(rate)} ${rate.member}`,
@@ -207,11 +207,11 @@ export function checkRates({ excesses: [worst, ...rest], outages = [] }: Evaluat
 }
 
 function shapeSumOf(rate: ErrorRate, { allowances, disruptions }: LimitContext): ShapeSum {
-  const { workload, shape, requests, errors, overload, overQuota, starved, reason, endNs } = rate;
+  const { workload, shape, requests, errors, overload, overQuota, stalled, reason, endNs } = rate;
   // A fault takes effect a moment before it is recorded, so a few errors just before it prove nothing.
   const isSuspect = errors / requests > limitOf(rate, allowances) && !disruptions.exempt.touches(endNs, endNs);
   const suspect = isSuspect ? errors : 0;
-  const suspectStarved = isSuspect ? starved : 0;
+  const suspectStarved = isSuspect ? stalled : 0;
   return {
     workload,
     shape,

@@ -27,11 +27,11 @@ export interface ErrorRate extends Span, Pick<AccountEntry, "workload" | "shape"
   readonly requests: number;
   /** Number of errors, excluding expected ones and those from deliberate overload. */
   readonly errors: number;
-  /** How many of `errors` a starved host can explain. */
-  readonly starved: number;
-  /** How many of `starved` a freeze or a stop can explain. */
+  /** How many of `errors` a stall of the host can explain. */
+  readonly stalled: number;
+  /** How many of `stalled` a freeze or a stop can explain. */
   readonly halted: number;
-  /** How many of `starved` were timeouts on a member that promptly served other shapes meanwhile. */
+  /** How many of `stalled` were timeouts on a member that promptly served other shapes meanwhile. */
   readonly isolated: number;
   /** Number of successes that were not prompt. */
   readonly slow: number;
@@ -55,7 +55,7 @@ type Totals = Pick<
   ErrorRate,
   | "requests"
   | "errors"
-  | "starved"
+  | "stalled"
   | "halted"
   | "isolated"
   | "slow"
@@ -181,7 +181,7 @@ function totalOf(all: readonly Batch[], isOverload: (cause: Cause) => boolean): 
   const total = {
     requests: 0,
     errors: 0,
-    starved: 0,
+    stalled: 0,
     halted: 0,
     isolated: 0,
     slow: 0,
@@ -199,7 +199,7 @@ function totalOf(all: readonly Batch[], isOverload: (cause: Cause) => boolean): 
     else if (cause === "overload" || isOverload(cause)) total.overload += count;
     else {
       total.errors += count;
-      if (stall !== null) total.starved += count;
+      if (stall !== null) total.stalled += count;
       if (stall === "halt") total.halted += count;
       if (result.isIsolated === true) total.isolated += count;
       if (cause === "defect") total.defects += count;
@@ -207,13 +207,13 @@ function totalOf(all: readonly Batch[], isOverload: (cause: Cause) => boolean): 
     }
   }
   assert(total.errors <= total.requests, "every error is that of a counted request", total);
-  assert(total.starved <= total.errors, "a stall explains only counted errors", total);
-  assert(total.halted + total.isolated <= total.starved, "prompt writes refute only a slowdown", total);
+  assert(total.stalled <= total.errors, "a stall explains only counted errors", total);
+  assert(total.halted + total.isolated <= total.stalled, "prompt writes refute only a slowdown", total);
   const [reason = ""] = [...reasons].sort(([, a], [, b]) => b - a)[0] ?? [];
   const isStalledOverload = ({ result }: Batch): boolean =>
     typeof result !== "string" && result.cause === "overload" && result.stall !== null;
   const sinceNs = all
     .filter(({ result }) => typeof result !== "string" && result.reason === reason)
     .reduce((earliestNs, { startNs }) => Math.min(earliestNs, startNs), Infinity);
-  return { ...total, sinceNs, isDelayed: total.starved > 0 || all.some(isStalledOverload), reason };
+  return { ...total, sinceNs, isDelayed: total.stalled > 0 || all.some(isStalledOverload), reason };
 }

@@ -14,7 +14,7 @@ import { pastAndFinalMembers } from "../../model/membership.ts";
 import { type Evidence, withDetails } from "../../model/outcome.ts";
 import type { PlannedFault } from "../../model/plan.ts";
 import type { ExceededLimit } from "../../model/request-limits.ts";
-import type { Starvation } from "../../model/samples.ts";
+import type { HostStall } from "../../model/samples.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
 import { type Epoch, WHOLE_HISTORY } from "../epochs/epoch.ts";
 import { MemberClocks } from "../member-clocks.ts";
@@ -73,7 +73,7 @@ export interface LivenessOptions extends Allowances {
   readonly hasMemoryBudget?: boolean | undefined;
   /** Whether the plan accepts the errors of an overloaded store. Default: false. */
   readonly mayOverload?: boolean | undefined;
-  readonly starvation: readonly Starvation[];
+  readonly hostStalls: readonly HostStall[];
   /** The periods in which the run itself used up the CPU. Default: none. */
   readonly cpuSaturation?: readonly Span[] | undefined;
   /** The requests besides the operations. Absent for runs of earlier versions, which had no recovery probe. */
@@ -98,7 +98,7 @@ interface LivenessState {
   readonly duties: Duties;
   readonly waits: readonly Wait[];
   /** The stalls that may excuse those waits. An epoch before the last is given only the recent ones. */
-  readonly starvation: readonly Starvation[];
+  readonly starvation: readonly HostStall[];
 }
 
 /**
@@ -185,10 +185,10 @@ function advance(run: LivenessHistory, options: LivenessOptions, epoch: Epoch) {
   const elections = clocks.terms.firstSeen
     .slice(1)
     .map(({ atNs }) => ({ startNs: atNs - ELECTION_REACH * electionNs, endNs: atNs + ELECTION_REACH * electionNs }));
-  const starvation = distinctStalls([...(carried?.starvation ?? []), ...options.starvation]);
+  const hostStalls = distinctStalls([...(carried?.starvation ?? []), ...options.hostStalls]);
   const failovers =
     options.isTimingAssumed === true ? slowFailovers(run, disruptions, electionNs, carried?.resumptions) : undefined;
-  const stalls = new Stalls(epoch.isLast ? options.starvation : starvation, recoveryNs, failovers?.spans);
+  const stalls = new Stalls(epoch.isLast ? options.hostStalls : hostStalls, recoveryNs, failovers?.spans);
   const context = {
     ...options,
     allowances: options,
@@ -229,19 +229,19 @@ function advance(run: LivenessHistory, options: LivenessOptions, epoch: Epoch) {
     drops: countDrops(account, context, carried?.drops),
     duties,
     waits: late.kept,
-    starvation: starvation.filter(({ startNs, endNs }) => waiting.touches(startNs, endNs + recoveryNs)),
+    starvation: hostStalls.filter(({ startNs, endNs }) => waiting.touches(startNs, endNs + recoveryNs)),
   };
   return { state, disruptions, stalls, late, coverage: coverage ? withGaps(coverage, open, context) : NO_COVERAGE };
 }
 
 /** A stall that has gone on replaces its earlier entry. */
-function distinctStalls(all: readonly Starvation[]): Starvation[] {
+function distinctStalls(all: readonly HostStall[]): HostStall[] {
   return [...new Map(all.map((stall) => [`${stall.resource} ${stall.cause} ${stall.startNs}`, stall])).values()];
 }
 
 /** The measured stalls of a run's host, with the cluster's recovery time. */
-export function stallsOf(options: Pick<LivenessOptions, "starvation" | "electionTimeoutMs">): Stalls {
-  return new Stalls(options.starvation, RECOVERY_ELECTIONS * options.electionTimeoutMs * 1e6);
+export function stallsOf(options: Pick<LivenessOptions, "hostStalls" | "electionTimeoutMs">): Stalls {
+  return new Stalls(options.hostStalls, RECOVERY_ELECTIONS * options.electionTimeoutMs * 1e6);
 }
 
 /** If the load has already shown that the store fails, the probe only confirms that, and becomes a detail. */

@@ -5,8 +5,8 @@ import { SpanSet } from "../../metrics/span-set.ts";
 import { HOST_STALLED } from "../../model/doubts.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { FaultSpan } from "../../model/fault-spans.ts";
-import type { Starvation } from "../../model/samples.ts";
-import { isContention, isHalt, starvationText } from "../../model/starvation.ts";
+import { isContention, isHalt, stallsText } from "../../model/host-stalls.ts";
+import type { HostStall } from "../../model/samples.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
 import { type Excuse, seconds } from "./texts.ts";
 
@@ -26,23 +26,23 @@ export class Stalls {
   readonly #measured: SpanSet;
 
   /** To clients, a failover that may be slow by configuration is like a halt, so `slowFailovers` excuse the same. */
-  constructor(starvation: readonly Starvation[], recoveryNs: number, slowFailovers: readonly Span[] = []) {
+  constructor(hostStalls: readonly HostStall[], recoveryNs: number, slowFailovers: readonly Span[] = []) {
     const failovers = slowFailovers.map(({ startNs, endNs }) => ({ startNs, endNs: endNs + recoveryNs }));
     const withFailovers = ({ spans }: SpanSet): SpanSet => new SpanSet([...spans, ...failovers]);
-    const withAftermath = (stalls: readonly Starvation[]): SpanSet =>
+    const withAftermath = (stalls: readonly HostStall[]): SpanSet =>
       new SpanSet(
         stalls.map((stall) => {
           const backlogNs = Math.min(recoveryNs, WAIVER_LIMITS.stallBacklogFactor * (stall.endNs - stall.startNs));
           return { startNs: stall.startNs, endNs: stall.endNs + (isHalt(stall) ? recoveryNs : backlogNs) };
         }),
       );
-    this.all = withFailovers(withAftermath(starvation));
-    this.halts = withFailovers(withAftermath(starvation.filter(isHalt)));
-    this.#ofDisk = withAftermath(starvation.filter(({ resource }) => resource === "disk"));
-    this.severe = withFailovers(withAftermath(starvation.filter((stall) => !isContention(stall))));
-    this.excuse = failovers.length === 0 ? stalledHost(starvation) : assumedTiming(recoveryNs);
+    this.all = withFailovers(withAftermath(hostStalls));
+    this.halts = withFailovers(withAftermath(hostStalls.filter(isHalt)));
+    this.#ofDisk = withAftermath(hostStalls.filter(({ resource }) => resource === "disk"));
+    this.severe = withFailovers(withAftermath(hostStalls.filter((stall) => !isContention(stall))));
+    this.excuse = failovers.length === 0 ? stalledHost(hostStalls) : assumedTiming(recoveryNs);
     this.cause = failovers.length === 0 ? "host-stall" : "unknown-timing";
-    this.#measured = new SpanSet(starvation);
+    this.#measured = new SpanSet(hostStalls);
   }
 
   /** Whether a stall or its aftermath includes any instant of this period. */
@@ -78,9 +78,9 @@ export class Stalls {
   }
 }
 
-function stalledHost(starvation: readonly Starvation[]): Excuse {
+function stalledHost(hostStalls: readonly HostStall[]): Excuse {
   // In a long run, the stalls behind an old excuse may no longer be among these.
-  const how = starvation.length === 0 ? "earlier" : `(${starvationText(starvation)})`;
+  const how = hostStalls.length === 0 ? "earlier" : `(${stallsText(hostStalls)})`;
   return { waiver: "stalled-host", fact: `${HOST_STALLED} ${how}` };
 }
 

@@ -3,7 +3,7 @@ import type { Credentials } from "../../../client/credentials.ts";
 import type { TlsOptions } from "../../../env/node/streams-tls.ts";
 import type { RelayMemory } from "../../history/relay/entries.ts";
 import type { AccountEntry } from "../../model/account.ts";
-import type { Starvation } from "../../model/samples.ts";
+import type { HostStall } from "../../model/samples.ts";
 import type { MixPlan, PhaseOrder } from "../mix.ts";
 import type { Share } from "../schedule.ts";
 
@@ -43,12 +43,12 @@ export type FromWorker =
   | { readonly kind: "opened"; readonly unconnected: readonly string[] }
   /** The phase's last operation has started. `busy` is the event loop's utilization up to then. */
   | { readonly kind: "stopped"; readonly busy: number }
-  /** The phase's last operation has ended. `starvation` covers the worker's whole life. */
+  /** The phase's last operation has ended. `hostStalls` covers the worker's whole life. */
   | {
       readonly kind: "ended";
       readonly unsent: number;
       readonly dropped: readonly AccountEntry[];
-      readonly starvation: readonly Starvation[];
+      readonly hostStalls: readonly HostStall[];
     }
   /** The worker has exhausted the write budget, and stopped its load. */
   | { readonly kind: "budget-exhausted" }

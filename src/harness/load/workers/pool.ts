@@ -11,7 +11,7 @@ import type { Prng } from "../../../base/prng.ts";
 import type { Clock, Timer } from "../../../env/clock.ts";
 import type { Recorder } from "../../history/recorder.ts";
 import { Merger } from "../../history/relay/merger.ts";
-import type { Starvation } from "../../model/samples.ts";
+import type { HostStall } from "../../model/samples.ts";
 import { LoadError } from "../kind.ts";
 import { type KvWorkload, newKeyStates } from "../kv.ts";
 import type { PhaseOrder } from "../mix.ts";
@@ -49,7 +49,7 @@ export class WorkerPool {
   /** The number of large puts that were requested and have not ended. */
   largeInFlight = 0;
   /** The intervals in which a worker's timers were overdue, up to the end of the last phase. They may overlap. */
-  starvation: readonly Starvation[] = [];
+  hostStalls: readonly HostStall[] = [];
   readonly #options: PoolOptions;
   readonly #merger: Merger;
   readonly #keyStates: SharedArrayBuffer;
@@ -115,7 +115,7 @@ export class WorkerPool {
     }
     this.#merger.end();
     for (const entry of ends.flatMap(({ dropped }) => dropped)) this.#options.recorder.account.add(entry);
-    this.starvation = ends.flatMap(({ starvation }) => starvation);
+    this.hostStalls = ends.flatMap(({ hostStalls }) => hostStalls);
     return ends.reduce((sum, { unsent }) => sum + unsent, 0);
   }
 

@@ -9,7 +9,7 @@ import { tlsStreams } from "../../../env/node/streams-tls.ts";
 import { pollUntilNone } from "../../../env/poll.ts";
 import { Account } from "../../history/account.ts";
 import { RelayedLog } from "../../history/relay/relayed-log.ts";
-import { StarvationMeter } from "../../host/starvation-meter.ts";
+import { StallMeter } from "../../host/stall-meter.ts";
 import { Keys } from "../keys.ts";
 import { KvWorkload } from "../kv.ts";
 import { Mix } from "../mix.ts";
@@ -57,7 +57,7 @@ const mix = new Mix({
 mix.calls.endedOutsideLanes = () => post({ kind: "large-ended" });
 const aborted = new AbortController();
 let phaseEnded = new AbortController();
-let meter: StarvationMeter | null = null;
+let meter: StallMeter | null = null;
 /** The phase that still starts operations. */
 let starting: number | null = null;
 
@@ -72,7 +72,7 @@ function stopAtBudget(): void {
 }
 
 async function run(order: Extract<ToWorker, { kind: "run" }>): Promise<void> {
-  meter ??= new StarvationMeter(clock, nowNs);
+  meter ??= new StallMeter(clock, nowNs);
   const before = performance.eventLoopUtilization();
   const stopped = (): void => {
     starting = null;
@@ -81,7 +81,7 @@ async function run(order: Extract<ToWorker, { kind: "run" }>): Promise<void> {
   starting = order.phase;
   phaseEnded = new AbortController();
   const unsent = await mix.run({ ...order, signal: AbortSignal.any([aborted.signal, phaseEnded.signal]), stopped });
-  post({ kind: "ended", unsent, dropped: account.take(), starvation: meter.found });
+  post({ kind: "ended", unsent, dropped: account.take(), hostStalls: meter.found });
 }
 
 /**

@@ -15,10 +15,10 @@ import {
   formatTimestamp,
   NO_VALUE,
 } from "../../model/format.ts";
+import { stallsText } from "../../model/host-stalls.ts";
 import { memberNames, type Plan } from "../../model/plan.ts";
 import { qualifiedText } from "../../model/qualifier-texts.ts";
 import type { Samples } from "../../model/samples.ts";
-import { starvationText } from "../../model/starvation.ts";
 import { THRESHOLD_STATUS, type ThresholdResult } from "../../model/threshold.ts";
 import { topologyText } from "../../model/topology.ts";
 import { CHECK_STATUS, type Verdict, type VerdictKind } from "../../model/verdict.ts";
@@ -154,7 +154,7 @@ export function events(log: readonly RunEvent[], { from, to, marks = [], epochMs
 /** What the host withheld from the run, and for how long the run itself used up the CPU. */
 function hostRows({ starvation = [], cpuSaturation = [] }: Samples): (readonly [string, string])[] {
   const rows: (readonly [string, string])[] = [];
-  if (starvation.length > 0) rows.push(["host stalls", starvationText(starvation)]);
+  if (starvation.length > 0) rows.push(["host stalls", stallsText(starvation)]);
   if (cpuSaturation.length > 0) rows.push(["CPU saturated by the run", formatDuration(lengthOf(cpuSaturation))]);
   return rows;
 }

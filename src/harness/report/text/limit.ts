@@ -6,8 +6,8 @@ import { saturationsOf, stallsWithin, usedAllCores, wasLimitedByHost, wasSaturat
 import { type Caveat, type CaveatName, caveatOf, cpuLimitCaveat } from "../../model/caveats.ts";
 import { cpuLimitOf, cpuLimitText, type ReachedCpuLimit, reachedCpuLimit } from "../../model/cores.ts";
 import { formatCount, formatDuration, formatRate, plural } from "../../model/format.ts";
-import type { IntervalSummary, NamedIntervalSummary, Samples, Starvation } from "../../model/samples.ts";
-import { starvationText } from "../../model/starvation.ts";
+import { stallsText } from "../../model/host-stalls.ts";
+import type { HostStall, IntervalSummary, NamedIntervalSummary, Samples } from "../../model/samples.ts";
 import { pooledPeriodsOf } from "../run/periods.ts";
 
 /** By the name that a limit has in JSON. */
@@ -131,18 +131,18 @@ export function limitsIn(
 }
 
 /** Only the cause of the longest stall fits the line. */
-export function hostLimit(stalls: readonly Starvation[], reached: ReachedCpuLimit): Limit {
+export function hostLimit(stalls: readonly HostStall[], reached: ReachedCpuLimit): Limit {
   const [longest] = stalls.toSorted((a, b) => lengthOf([b]) - lengthOf([a]));
   const alike = stalls.filter(({ cause, resource }) => cause === longest?.cause && resource === longest?.resource);
   const isThrottled = stalls.some(({ cause }) => cause === "throttling");
-  return { name: "the host", evidence: starvationText(alike), ...(isThrottled && reached) };
+  return { name: "the host", evidence: stallsText(alike), ...(isThrottled && reached) };
 }
 
 /** The stalls within the phases of these intervals, or else the last one before, whose aftermath reached them. */
 function stallsIn(
   { starvation = [], timeline }: Samples,
   intervals: readonly NamedIntervalSummary[],
-): readonly Starvation[] {
+): readonly HostStall[] {
   const phases = new Set(intervals.map(({ phase }) => phase));
   const buckets = timeline?.buckets.filter(({ phase }) => phases.has(phase)) ?? [];
   const within = stallsWithin(starvation, buckets);

@@ -112,13 +112,13 @@ export function acceptanceStep(
   { newPin, costs }: EntryComparison,
   changes: readonly PairedChange[],
 ): NextStep {
-  const pin =
+  const accept =
     newPin === undefined ? "point `--against` at a copy of this build" : `pass \`--against ${shellWord(newPin)}\``;
-  if (costs !== undefined) return { text: `To accept all costs of this build, ${pin}.` };
+  if (costs !== undefined) return { text: `To accept all costs of this build, ${accept}.` };
   const raised = raisedLimits(changes);
-  if (raised === null) return { text: `If the change is intended, ${pin}.` };
+  if (raised === null) return { text: `If the change is intended, ${accept}.` };
   const lines = raised.map((text) => `\`${text}\``).join(" and ");
-  return { text: `If the change is intended, set ${lines} in the \`limits\` of "${plan}", or ${pin}.` };
+  return { text: `If the change is intended, set ${lines} in the \`limits\` of "${plan}", or ${accept}.` };
 }
 
 /** The build that a point measured, and its day. */

@@ -21,6 +21,7 @@ import {
   type PlannedFault,
 } from "../../model/plan.ts";
 import { promisedLoss } from "../../model/roles.ts";
+import type { Samples } from "../../model/samples.ts";
 import { longestRttMs } from "../../model/topology.ts";
 import { settingsOf } from "../../plan/workloads.ts";
 import type { Registry } from "../../registry.ts";
@@ -37,7 +38,7 @@ export interface CheckSettings extends Omit<RunChecksOptions, "kinds" | "nowMs" 
   readonly unchecked: readonly Evidence[];
 }
 
-interface Measured extends Pick<LivenessOptions, "starvation" | "cpuSaturation" | "account"> {
+interface Measured extends Required<Pick<Samples, "starvation">>, Pick<LivenessOptions, "cpuSaturation" | "account"> {
   readonly events: readonly RunEvent[];
   readonly durationNs: number;
   /** The largest size of a member's database. */
@@ -45,7 +46,7 @@ interface Measured extends Pick<LivenessOptions, "starvation" | "cpuSaturation" 
 }
 
 export function checkSettingsOf(plan: Plan, registry: Registry, measured: Measured): CheckSettings {
-  const { events, durationNs, starvation, cpuSaturation, account, dbBytes } = measured;
+  const { events, durationNs, starvation: hostStalls, cpuSaturation, account, dbBytes } = measured;
   const { windows, intervals, open } = new Periods(plan.phases, events, durationNs, plannedMembers(plan));
   const compacting = compactingFaults(plan, registry);
   const compactsAgain = plan.faults.some(
@@ -63,7 +64,7 @@ export function checkSettingsOf(plan: Plan, registry: Registry, measured: Measur
     intervals,
     healthyPhases: hasHealthyInterval(plan) ? open : [],
     liveness: {
-      ...livenessOptionsOf(plan, registry, intervals, starvation, account),
+      ...livenessOptionsOf(plan, registry, intervals, hostStalls, account),
       hasQuota:
         hasQuota(plan, registry, dbBytes) ||
         events.some((event) => event.kind === "ended-early" && event.cause === "quota"),
@@ -80,7 +81,7 @@ function livenessOptionsOf(
   plan: Plan,
   registry: Registry,
   intervals: LivenessOptions["intervals"],
-  starvation: LivenessOptions["starvation"],
+  hostStalls: LivenessOptions["hostStalls"],
   account: LivenessOptions["account"],
 ): LivenessOptions {
   const roles = isFileTarget(plan.target) ? plan.target.roles : [];
@@ -100,7 +101,7 @@ function livenessOptionsOf(
     hasQuota: hasQuota(plan, registry),
     exceededLimits: exceededLimits(plan, registry),
     hasMemoryBudget: launchedSettings(plan, registry).hasMemoryBudget,
-    starvation,
+    hostStalls,
     account,
   };
 }

@@ -8,9 +8,9 @@ import { runChecks } from "../../checks/run-checks.ts";
 import type { Recorder } from "../../history/recorder.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { HistoryHeader } from "../../model/history.ts";
+import { isContention } from "../../model/host-stalls.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
-import { isContention } from "../../model/starvation.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import type { Registry } from "../../registry.ts";
 import { HistoryError } from "../../stored/reader.ts";
@@ -57,7 +57,7 @@ export function checkTables(
       apps: plan.apps && {
         planned: plan.apps,
         records: appRecords,
-        starvation: starvation.filter((stall) => !isContention(stall)),
+        hostStalls: starvation.filter((stall) => !isContention(stall)),
       },
       windows: samples.windows,
       doubts: tables.doubts ?? [],

@@ -2,11 +2,11 @@
 import { nodeClock } from "../../../env/node/clock.ts";
 import { disruptionsOf } from "../../checks/liveness/disruptions.ts";
 import { type Cluster, initialMemberNames } from "../../cluster/cluster.ts";
-import { StarvationMeter } from "../../host/starvation-meter.ts";
+import { StallMeter } from "../../host/stall-meter.ts";
 import { type ClusterPids, waitCounters } from "../../host/wait-counters.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import type { Plan } from "../../model/plan.ts";
-import type { Environment, Samples, Starvation } from "../../model/samples.ts";
+import type { Environment, HostStall, Samples } from "../../model/samples.ts";
 import type { Journal } from "../journal.ts";
 import { WaitMeter } from "./wait-meter.ts";
 
@@ -26,13 +26,13 @@ interface MeteredRun {
 /** Measures from construction until `finish` or `stop`. */
 export class HostMeter {
   readonly #run: MeteredRun;
-  readonly #delays: StarvationMeter;
+  readonly #delays: StallMeter;
   readonly #waits: WaitMeter;
 
   constructor(run: MeteredRun) {
     const { nowNs } = run.journal;
     this.#run = run;
-    this.#delays = new StarvationMeter(nodeClock, nowNs);
+    this.#delays = new StallMeter(nodeClock, nowNs);
     if (run.diskFolder !== undefined) this.#delays.watchDisk(run.diskFolder);
     this.#waits = new WaitMeter({
       clock: nodeClock,
@@ -44,13 +44,13 @@ export class HostMeter {
   }
 
   /** Stops measuring. `workerDelays` are what the load generator's other threads have measured. */
-  async finish(workerDelays: readonly Starvation[]): Promise<HostReadings> {
+  async finish(workerDelays: readonly HostStall[]): Promise<HostReadings> {
     await this.stop();
     return this.readings(workerDelays);
   }
 
   /** Like `finish`, for the run so far. */
-  readings(workerDelays: readonly Starvation[]): HostReadings {
+  readings(workerDelays: readonly HostStall[]): HostReadings {
     const { plan, cluster, journal } = this.#run;
     const members = initialMemberNames(cluster);
     // A fault that states its consequence stops no process, unless it says so.
@@ -60,7 +60,7 @@ export class HostMeter {
     const faults = disruptionsOf(events, members, plan.faults, 0).spans;
     const { hiddenCpuLimit } = this.#waits;
     return {
-      starvation: this.#waits.starvation([...this.#delays.found, ...workerDelays], faults),
+      starvation: this.#waits.stalls([...this.#delays.found, ...workerDelays], faults),
       cpuSaturation: this.#waits.saturated,
       cpuWithheld: this.#waits.withheld,
       ...(hiddenCpuLimit !== undefined && { hiddenCpuLimit }),

@@ -200,7 +200,7 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
       leader: async () => (await cluster.leader())?.member ?? null,
     });
     const opened = driver;
-    context.opened?.(opened, live, () => ({ ...meter.readings(), ...host.readings(opened.workerStarvation) }));
+    context.opened?.(opened, live, () => ({ ...meter.readings(), ...host.readings(opened.workerStalls) }));
     if (plan.keys.preload === true) await preload(context, opened, live);
     display = setInterval(() => showProgress(opened, live, context), STATUS_INTERVAL_MS);
     const realTimeNs = await runPhases(context, opened, controller, observer, availability, runs);
@@ -208,7 +208,7 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
     await context.precautions?.finish();
     const ofApps = await afterLoad(context, driver, observer, runs);
     const unsent = runs.reduce((sum, run) => sum + run.unsent, 0);
-    const hostReadings = await host.finish(driver.workerStarvation);
+    const hostReadings = await host.finish(driver.workerStalls);
     const saturated = saturatedPhases(plan.phases, runs);
     return { driver, ...(await readOut(context, meter)), ...hostReadings, ...ofApps, unsent, realTimeNs, saturated };
   } finally {

@@ -6,11 +6,11 @@ import { assert } from "../../../base/assert.ts";
 import { getOrAdd } from "../../../base/get-or-add.ts";
 import { sum } from "../../../base/sum.ts";
 import type { Clock, Timer } from "../../../env/clock.ts";
-import { unionOf } from "../../host/starvation-meter.ts";
+import { unionOf } from "../../host/stall-meter.ts";
 import type { HostCounters, WaitCounters } from "../../host/wait-counters.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
-import type { Starvation } from "../../model/samples.ts";
+import type { HostStall } from "../../model/samples.ts";
 import { type Throttler, throttlerOf } from "./throttler.ts";
 
 const WINDOW_MS = 500;
@@ -18,7 +18,7 @@ const WINDOW_MS = 500;
 const TAKEN_SHARE_MIN = 0.25;
 /** The share of the cpuset from which they can also be the reason for a low throughput, as a quota can. */
 const CROWDED_SHARE_MIN = 0.5;
-/** A process is starved when it waits for this share of the time. One that hangs is asleep, and does not wait. */
+/** A process is stalled when it waits for this share of the time. One that hangs is asleep, and does not wait. */
 const WAIT_SHARE_MIN = 0.5;
 /** Members that use this share of the cores that the run can have are themselves the reason why CPU is short. */
 const OWN_CPU_SHARE = 0.7;
@@ -63,8 +63,8 @@ interface WaitMeterOptions {
 /** Measures from construction until `stop`. Where the counters cannot be read, it finds and rules out nothing. */
 export class WaitMeter {
   readonly #options: WaitMeterOptions;
-  readonly #found = new Map<Starvation["cause"], Starvation[]>();
-  readonly #ownWork: Record<Starvation["resource"], Span[]> = { cpu: [], disk: [] };
+  readonly #found = new Map<HostStall["cause"], HostStall[]>();
+  readonly #ownWork: Record<HostStall["resource"], Span[]> = { cpu: [], disk: [] };
   readonly #saturated: Span[] = [];
   /** The time in which a hidden quota throttled the run, and the CPU time that the run received in it. */
   readonly #hiddenTotals = { seconds: 0, runSeconds: 0 };
@@ -113,12 +113,12 @@ export class WaitMeter {
    * Combines the measured waits with faultline's own `delays`, in time order. Leaves out what the store's work can have
    * caused, and the stops during `faults`.
    */
-  starvation(delays: readonly Starvation[], faults: SpanSet): readonly Starvation[] {
+  stalls(delays: readonly HostStall[], faults: SpanSet): readonly HostStall[] {
     const ownCpu = new SpanSet(this.#ownWork.cpu);
     const ownWrites = new SpanSet(this.#ownWork.disk);
     // A test sync that a freeze interrupts says nothing about the disk.
     const freezes = new SpanSet(delays.filter(({ cause }) => cause === "freeze"));
-    const partsOfHost = (stall: Starvation): readonly Span[] => {
+    const partsOfHost = (stall: HostStall): readonly Span[] => {
       if (stall.cause === "stop") return faults.gapsIn(stall);
       if (stall.resource === "cpu") return ownCpu.gapsIn(stall);
       // Members cannot go on writing once they have clogged the disk, so their writes account for the whole stall.
@@ -150,7 +150,7 @@ export class WaitMeter {
     const { counters, syncNs, hasCpuLimit } = this.#options;
     const seconds = (window.endNs - window.startNs) / 1e9;
     const rate = (name: Counter): number => (after[name] - before[name]) / seconds;
-    const add = (resource: Starvation["resource"], cause: NonNullable<Starvation["cause"]>): void =>
+    const add = (resource: HostStall["resource"], cause: NonNullable<HostStall["cause"]>): void =>
       extend(
         getOrAdd(this.#found, cause, () => []),
         { ...window, resource, cause },

@@ -6,7 +6,7 @@ import { CALL_ERRORS, SYMPTOMS } from "../../model/app-samples.ts";
 import type { EpochFacts } from "../../model/epochs.ts";
 import { GROWTH_MEASURES } from "../../model/growth.ts";
 import { OPERATION_CLASSES } from "../../model/operations.ts";
-import { CONDITIONS, type Samples, STARVATION_CAUSES } from "../../model/samples.ts";
+import { CONDITIONS, type Samples, STALL_CAUSES } from "../../model/samples.ts";
 import { COUNTERS, type ServerSamples } from "../../model/server.ts";
 import { SIDES } from "../../model/sides.ts";
 import { type Format, format, number, numbers, text, texts, timestamp } from "./format.ts";
@@ -252,9 +252,7 @@ const growth = z.object({
   rise: z.object({ warmBytes: number, endBytes: number }).optional(),
 });
 
-const starvation = z.array(
-  span.extend({ resource: z.enum(["cpu", "disk"]), cause: z.enum(STARVATION_CAUSES).optional() }),
-);
+const starvation = z.array(span.extend({ resource: z.enum(["cpu", "disk"]), cause: z.enum(STALL_CAUSES).optional() }));
 
 const longestWait = z.object({ ns: number, isUnended: z.literal(true).optional() });
 

@@ -5,7 +5,7 @@ import { percentilesIn, readThresholds } from "../../metrics/thresholds.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { StoredRun } from "../../model/stored-run.ts";
 
-const STARVED_DELAY_NS = 250e6;
+const STALLED_DELAY_NS = 250e6;
 
 /**
  * Recomputes the metrics for a run's thresholds from its history, if its stored latencies include timeouts. Only the
@@ -33,6 +33,6 @@ export function remeasure(
  */
 export function withAssumedStalls(samples: Samples): Samples {
   const { starvation, startLag, durationNs } = samples;
-  if (starvation !== undefined || (startLag.maxNs ?? 0) <= STARVED_DELAY_NS) return samples;
+  if (starvation !== undefined || (startLag.maxNs ?? 0) <= STALLED_DELAY_NS) return samples;
   return { ...samples, starvation: [{ startNs: 0, endNs: durationNs, resource: "cpu" }] };
 }

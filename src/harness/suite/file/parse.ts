@@ -20,7 +20,7 @@ import { ENTRY_KINDS, isSelfCheck } from "../kinds/catalogue.ts";
 import { ANY_GO_ETCD } from "../result/known.ts";
 import type { KnownFailure, LeftOutPlan, ListedSuite, SuiteOverrides } from "../suite.ts";
 import { withSuiteMetrics } from "./metrics.ts";
-import { ofPinnedStore } from "./pinned-store.ts";
+import { ofPreviousStore } from "./previous-store.ts";
 import { type EntrySettings, knownFailuresOf, LISTS, readSettings, type SuiteSettings } from "./schema.ts";
 import { withThresholds } from "./thresholds.ts";
 import { validateSuite } from "./validate.ts";
@@ -81,7 +81,7 @@ export async function parseSuite(
     // `--against` asks for the comparisons that run only with it. Nothing else in a gate detects a slower build.
     const mayOverrun = overrides.against !== null && entry.skipWithoutAgainst === true && entry.optional === true;
     const spec = { ...specOf(kind, entry, against), ...(mayOverrun && { mayOverrun }) };
-    const chosen = entry.skipWithoutAgainst ? ofPinnedStore(targets, against, targetKinds) : targets;
+    const chosen = entry.skipWithoutAgainst ? ofPreviousStore(targets, against, targetKinds) : targets;
     // An entry without targets is loaded for etcd-ts, which runs any plan, so that a typo in it is still reported.
     const request =
       chosen.length === 0

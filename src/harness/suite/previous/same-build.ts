@@ -34,6 +34,6 @@ function hasRunSameBuilds(job: Job, against: string): boolean {
 function buildsOf({ ended, previous }: Job): readonly [BuildIdentity, BuildIdentity] | null {
   const last = ended.at(-1);
   if (last?.bothBuilds !== undefined) return last.bothBuilds;
-  const pinned = previous.at(-1)?.build;
-  return pinned == null || last?.build == null ? null : [pinned, last.build];
+  const previousBuild = previous.at(-1)?.build;
+  return previousBuild == null || last?.build == null ? null : [previousBuild, last.build];
 }

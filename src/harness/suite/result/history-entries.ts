@@ -274,8 +274,8 @@ function comparisonField(
   if (bisectEnds === undefined || entry.kind !== "compare") return { comparison };
   const bisect = shellLine(program, bisectArguments(entry, bisectEnds, suite));
   // The user's own binary may be compiled with other options than faultline's build of its commit.
-  const canBePinned = isSourceTarget(target) || bisectEnds.bad === target;
-  return { comparison: { ...comparison, bisect, ...(canBePinned && { newPin: bisectEnds.bad }) } };
+  const canBeNamedAgain = isSourceTarget(target) || bisectEnds.bad === target;
+  return { comparison: { ...comparison, bisect, ...(canBeNamedAgain && { newPin: bisectEnds.bad }) } };
 }
 
 function supersededRun({ seed, tookMs, headline }: Attempt, report: string | null): SupersededRun {

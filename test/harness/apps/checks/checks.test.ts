@@ -72,10 +72,10 @@ test("an overlap that outlasts the run within the time to step down is waited fo
   deepEqual([waitsAt(110), waitsAt(111), waitsAt(30, down(20))], [true, false, false]);
 });
 
-test("an overlap that only a starved host makes too long is inconclusive", () => {
-  equal(exclusion([A, B, down(14)], { starved: [11, 13] }), "unknown");
-  equal(resultOf("app-exclusion", [A, B, down(14)], { starved: [11, 13] }).cause, "host-stall");
-  equal(exclusion([A, B, down(20)], { starved: [11, 13] }), "two holders");
+test("an overlap that only a stall of the host makes too long is inconclusive", () => {
+  equal(exclusion([A, B, down(14)], { stalled: [11, 13] }), "unknown");
+  equal(resultOf("app-exclusion", [A, B, down(14)], { stalled: [11, 13] }).cause, "host-stall");
+  equal(exclusion([A, B, down(20)], { stalled: [11, 13] }), "two holders");
 });
 
 test("a flood of other lines changes nothing, but dropped output is neither a pass nor a violation", () => {
@@ -205,7 +205,7 @@ test("a view fails on a key that stayed wrong, and is inconclusive on one that k
     [of(same), of(stale), of({ ...same, moving: 1 }), of({ kind: "not-compared", reason: "" })],
     ["valid", "stale view", "unknown", "unknown"],
   );
-  equal(of(stale, { starved: [40, 46] }), "unknown");
+  equal(of(stale, { stalled: [40, 46] }), "unknown");
   equal(view([], { app }), "unknown");
 });
 

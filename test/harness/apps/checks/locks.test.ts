@@ -76,7 +76,7 @@ function waitsAt(seconds: number, steps: readonly Step[], scenario: Scenario = {
 
 test("without a reason, an overlap beyond the output delay fails, unless the plan allows it", () => {
   deepEqual([exclusion(overlap(10.5)), exclusion(overlap(10.6))], ["valid", "two holders"]);
-  equal(exclusion(overlap(11), { starved: [10, 11] }), "unknown");
+  equal(exclusion(overlap(11), { stalled: [10, 11] }), "unknown");
   const allowed = { leads: { stepDownMs: 1000 } };
   deepEqual([exclusion(overlap(11.5), allowed), exclusion(overlap(11.6), allowed)], ["valid", "two holders"]);
 });
@@ -352,7 +352,7 @@ test("holds that are too short for the probes are no lack of a holder", () => {
   const app = { probe: { command: ["p"], everyMs: 500, timeoutMs: 5000 } };
   const verdictOf = (steps: Step[]): string => {
     const { planned, records } = recorded(tapped([...holds(0.1, 0.5, A), ...steps]));
-    const apps = { planned: planned.map((plain) => ({ ...plain, ...app })), records, starvation: [] };
+    const apps = { planned: planned.map((plain) => ({ ...plain, ...app })), records, hostStalls: [] };
     return checkSome(["app-failover"], {}, { apps }).verdict;
   };
   equal(verdictOf(rounds(1, (at) => [asks(at, B), owns(at + 0.1, B), removed(at + 0.2, B, "owner")])), "unknown");

@@ -16,7 +16,7 @@ export interface Scenario {
   readonly app?: Partial<App>;
   readonly leads?: Partial<Leads>;
   readonly events?: readonly RunEvent[];
-  readonly starved?: readonly [from: number, to: number];
+  readonly stalled?: readonly [from: number, to: number];
   readonly endsAt?: number;
   readonly limits?: Partial<AppLimits>;
 }
@@ -56,9 +56,9 @@ export function recorded(steps: readonly Step[], scenario: Scenario = {}): NonNu
   }
   nowNs = (scenario.endsAt ?? 60) * 1e9;
   recorder.end();
-  const [from, to] = scenario.starved ?? [0, 0];
-  const starvation = [{ startNs: from * 1e9, endNs: to * 1e9, resource: "cpu" } as const];
-  return { planned: [app], records: recorder.records, starvation };
+  const [from, to] = scenario.stalled ?? [0, 0];
+  const hostStalls = [{ startNs: from * 1e9, endNs: to * 1e9, resource: "cpu" } as const];
+  return { planned: [app], records: recorder.records, hostStalls };
 }
 
 export function resultOf(check: string, steps: readonly Step[], scenario: Scenario = {}): CheckResult {

@@ -70,10 +70,10 @@ export class Rig {
   }
 
   /** Ends the run, and checks its records as they are read from a file. */
-  check(name: string, starvation: Span[] = []): CheckResult {
+  check(name: string, hostStalls: Span[] = []): CheckResult {
     this.recorder.end();
     const records = this.recorder.records.map((record) => APP_RECORD.parse(JSON.parse(JSON.stringify(record))));
-    return checkOne(name, { events: this.events }, { apps: { planned: [this.context.app], records, starvation } });
+    return checkOne(name, { events: this.events }, { apps: { planned: [this.context.app], records, hostStalls } });
   }
 }
 

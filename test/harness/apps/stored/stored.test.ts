@@ -16,7 +16,7 @@ const storedJson = (path: string) => JSON.parse(readFileSync(path, "utf8"));
 /** Leaves out the stalls of the host that recorded the run. */
 function checkedAgain(folder: string): Verdict {
   const plan = readPlan(folder);
-  const apps = { planned: plan.apps ?? [], records: readAppRecords(folder, plan), starvation: [] };
+  const apps = { planned: plan.apps ?? [], records: readAppRecords(folder, plan), hostStalls: [] };
   return checkSome(plan.checks, { events: readEvents(folder) }, { apps });
 }
 

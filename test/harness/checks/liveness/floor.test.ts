@@ -24,7 +24,7 @@ import {
   runOf,
   S,
   STEADY,
-  starved,
+  shortOfCpu,
 } from "./scenario.ts";
 
 const FOUR = [...MEMBERS, "n4"];
@@ -162,9 +162,9 @@ test("what allows errors also allows them below the floor, and no other errors",
   assert.equal(kindWith(INTERNAL, { mayOverload: true }), "liveness");
   assert.equal(kindWith(NO_SPACE, { hasQuota: true }), "pass");
   assert.equal(kindWith(NO_SPACE, {}), "liveness");
-  assert.equal(kindWith(NO_LEADER, { starvation: starved(12, 30) }), "inconclusive");
-  assert.equal(kindWith(NO_LEADER, { starvation: starved(12, 13) }), "liveness");
-  assert.equal(kindWith(INTERNAL, { starvation: starved(12, 30) }), "liveness");
+  assert.equal(kindWith(NO_LEADER, { hostStalls: shortOfCpu(12, 30) }), "inconclusive");
+  assert.equal(kindWith(NO_LEADER, { hostStalls: shortOfCpu(12, 13) }), "liveness");
+  assert.equal(kindWith(INTERNAL, { hostStalls: shortOfCpu(12, 30) }), "liveness");
   assert.equal(kindWith(NO_LEADER, {}, ...fault({ clients: ["n2", "n3"] }, 2, 38, "g")), "pass,warning");
   assert.equal(kindWith(OLD_LOGIN, {}, ...fault({ errors: ["expired-login"] }, 2, 38, "g")), "pass,warning");
   assert.equal(kindWith(OLD_LOGIN, {}), "liveness");

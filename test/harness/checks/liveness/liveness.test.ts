@@ -35,7 +35,7 @@ import {
   S,
   type Scenario,
   STEADY,
-  starved,
+  shortOfCpu,
 } from "./scenario.ts";
 
 test("cancelled requests are no errors, and do not dilute the timeouts of the others", () => {
@@ -203,21 +203,21 @@ test("queueing and backpressure are deliberate overload in a search for capacity
   for (const put of [queue, backpressure]) assert.equal(kindOf({ put }), "liveness");
 });
 
-test("a starved host makes the timeouts that it can explain inconclusive, and nothing else", () => {
+test("a stall of the host makes the timeouts that it can explain inconclusive, and nothing else", () => {
   const put = between(10, 16, DEADLINE_REASON);
-  const [doubt] = evidenceOf({ put, starvation: starved(11, 14) });
+  const [doubt] = evidenceOf({ put, hostStalls: shortOfCpu(11, 14) });
   assert.equal(doubt?.kind, "inconclusive");
   assert.match(doubt?.summary ?? "", /^15 % of put requests .*\. The host stalled \(short of CPU for 3\.0 s\)/);
-  assert.equal(kindOf({ starvation: starved(0, 62) }), "pass");
-  assert.equal(kindOf({ put, starvation: starved(30, 35) }), "liveness");
-  assert.equal(kindOf({ put: between(10, 40, DEADLINE_REASON), starvation: starved(10, 11) }), "liveness");
-  assert.equal(kindOf({ put: between(10, 16, INTERNAL), starvation: starved(0, 62) }), "liveness");
+  assert.equal(kindOf({ hostStalls: shortOfCpu(0, 62) }), "pass");
+  assert.equal(kindOf({ put, hostStalls: shortOfCpu(30, 35) }), "liveness");
+  assert.equal(kindOf({ put: between(10, 40, DEADLINE_REASON), hostStalls: shortOfCpu(10, 11) }), "liveness");
+  assert.equal(kindOf({ put: between(10, 16, INTERNAL), hostStalls: shortOfCpu(0, 62) }), "liveness");
 });
 
 test("requests that later ones overtook were lost by the store, however slow the host, unless an election explains it", () => {
   const scenario: Scenario = {
     put: (second, _, i) => second >= 10 && second < 14 && i % 20 > 0 && DEADLINE_REASON,
-    starvation: starved(0, 62),
+    hostStalls: shortOfCpu(0, 62),
     events: fault(25, 40),
   };
   assert.equal(kindOf(scenario), "liveness");
@@ -240,8 +240,8 @@ test("a member that never serves again fails the run, unless something else expl
     evidenceOf({ end }).map(({ kind, summary }) => `${kind}: ${summary}`),
     ["liveness: Liveness failure: n1 served no reads, and n3 served no writes within 20.0 s after the load"],
   );
-  assert.equal(kindOf({ end, starvation: starved(0, 50) }), "liveness");
-  assert.equal(kindOf({ end, starvation: starved(45, 62) }), "inconclusive");
+  assert.equal(kindOf({ end, hostStalls: shortOfCpu(0, 50) }), "liveness");
+  assert.equal(kindOf({ end, hostStalls: shortOfCpu(45, 62) }), "inconclusive");
   assert.equal(kindOf({ end, events: fault(5, 10).slice(0, 1) }), "inconclusive");
   assert.equal(kindOf({ end: { ...end, progressing: true } }), "inconclusive");
   assert.equal(kindOf({ end, events: [{ atNs: S, kind: "harness-broke", reason: "" }] }), "inconclusive");
@@ -367,7 +367,7 @@ test("a failed recovery probe fails the run whatever its thresholds", () => {
       "Liveness failure: put did not recover on n1, n2, n3 in 20.0 s of probing after the load; last error: internal: boom",
     ],
   );
-  assert.equal(kindOf({ ...scenario, starvation: starved(63, 80) }), "liveness");
+  assert.equal(kindOf({ ...scenario, hostStalls: shortOfCpu(63, 80) }), "liveness");
 });
 
 test("a run with a fault needs the recovery probe, unless it is a release's that had none", () => {
@@ -392,20 +392,20 @@ test("waiver stalled-host stops one recovery time after a freeze or a stop, and 
   const lostUntil = (end: number) => (second: number, _: string, i: number) =>
     second >= 11 && second < end && i % 20 > 0 && DEADLINE_REASON;
   for (const cause of ["freeze", "stop"]) {
-    const starvation = stalled(cause, 10, 11);
-    const [doubt] = evidenceOf({ put: lostUntil(21), starvation });
+    const hostStalls = stalled(cause, 10, 11);
+    const [doubt] = evidenceOf({ put: lostUntil(21), hostStalls });
     assert.deepEqual([doubt.kind, doubt.cause, doubt.waived.by], ["inconclusive", "host-stall", "stalled-host"]);
-    assert.equal(kindOf({ put: lostUntil(24), starvation }), "liveness");
-    assert.equal(kindOf({ put: between(11, 20, NO_LEADER), starvation }), "inconclusive");
+    assert.equal(kindOf({ put: lostUntil(24), hostStalls }), "liveness");
+    assert.equal(kindOf({ put: between(11, 20, NO_LEADER), hostStalls }), "inconclusive");
     for (const refusal of [INTERNAL, "unavailable: the key is locked"])
-      assert.equal(kindOf({ put: between(11, 20, refusal), starvation }), "liveness");
+      assert.equal(kindOf({ put: between(11, 20, refusal), hostStalls }), "liveness");
   }
-  assert.equal(kindOf({ put: lostUntil(21), starvation: stalled("neighbours") }), "liveness");
+  assert.equal(kindOf({ put: lostUntil(21), hostStalls: stalled("neighbours") }), "liveness");
 });
 
 test("a slow host does not explain a shape that hangs while another that needs as much is served", () => {
   const kindBeside = (shape: string, cause: string, put = between(0, 40, DEADLINE_REASON)) =>
-    kindOf({ put, account: entries({ workload: "mix", shape }), starvation: stalled(cause) });
+    kindOf({ put, account: entries({ workload: "mix", shape }), hostStalls: stalled(cause) });
   assert.equal(kindBeside("get-linearizable", "neighbours"), "liveness");
   assert.equal(kindBeside("get-linearizable", "neighbours", between(10, 40, DEADLINE_REASON)), "inconclusive");
   assert.equal(kindBeside("get-serializable", "neighbours"), "inconclusive");
@@ -415,14 +415,14 @@ test("a slow host does not explain a shape that hangs while another that needs a
 
 test("a slow host does explain new connections that time out while the open ones are served", () => {
   const account = entries({ workload: "mix", shape: "connect", outcome: "unknown", reason: DEADLINE_REASON });
-  assert.equal(kindOf({ account, starvation: stalled("neighbours") }), "inconclusive");
+  assert.equal(kindOf({ account, hostStalls: stalled("neighbours") }), "inconclusive");
   assert.equal(kindOf({ account }), "liveness");
 });
 
 test("a stall explains the probe's timeouts, unless a shape never succeeded while writes did", () => {
-  const kindAfter = (starvation, ...failures: Partial<RecoveryFailure>[]) => {
+  const kindAfter = (hostStalls, ...failures: Partial<RecoveryFailure>[]) => {
     const timeout = { shape: "campaign", member: "n1", reason: DEADLINE_REASON, successes: 0 };
-    return kindOf({ starvation, events: [probed(failures.map((failure) => ({ ...timeout, ...failure })))] });
+    return kindOf({ hostStalls, events: [probed(failures.map((failure) => ({ ...timeout, ...failure })))] });
   };
   assert.equal(kindAfter(stalled("neighbours"), { successes: 5 }), "inconclusive");
   assert.equal(kindAfter(stalled("neighbours", 63, 72), { successes: 5 }), "liveness");
@@ -438,16 +438,16 @@ test("a stall explains the probe's timeouts, unless a shape never succeeded whil
 test("contention explains a late expiry only if it also made requests time out", () => {
   const leases = [leaseRecord("grant", 0, 0, 2), leaseRecord("time-to-live", 20, 20, 0)];
   const kinds = [() => false as const, between(5, 6.5, DEADLINE_REASON)].map((put) => {
-    const { records, events, liveness } = runOf({ put, starvation: stalled("neighbours") });
+    const { records, events, liveness } = runOf({ put, hostStalls: stalled("neighbours") });
     return checkLiveness({ header: HEADER, operations: Operations.of(records), events, leases }, liveness)[0]?.kind;
   });
   assert.deepEqual(kinds, ["liveness", "inconclusive"]);
 });
 
 test("a fault that timed out shows a stuck cluster, unless the host stalled meanwhile", () => {
-  const resultOf = (cause: string, starvation) => {
+  const resultOf = (cause: string, hostStalls) => {
     const unverified = { atNs: 35 * S, kind: "fault-unproven", fault: "cut", cause, reason: "n1 lived" };
-    const { records, events, liveness } = runOf({ events: [...fault(5, 36), unverified], starvation });
+    const { records, events, liveness } = runOf({ events: [...fault(5, 36), unverified], hostStalls });
     const verdict = runChecks(
       { header: HEADER, operations: records, events, watchEvents: [], watchers: [], leases: [] },
       { checks: [], windows: [], interruptedBy: null, nowMs: () => 0, liveness },
@@ -568,15 +568,15 @@ test("a doubt is the host's only if a stall covers all of its requests", () => {
     [few, "unresponsive"],
     [dropped("generator"), "generator-behind"],
   ]) {
-    assert.equal(causeOf({ account, starvation: stalled("freeze") }), "host-stall");
-    assert.equal(causeOf({ account, starvation: stalled("freeze", 0, 10.5) }), otherwise);
+    assert.equal(causeOf({ account, hostStalls: stalled("freeze") }), "host-stall");
+    assert.equal(causeOf({ account, hostStalls: stalled("freeze", 0, 10.5) }), otherwise);
   }
 });
 
 test("a stall explains lost connections and the store's own timeouts", () => {
   for (const reason of ["not connected", "canceled: gone", "unavailable: etcdserver: request timed out"])
     assert.equal(
-      causeOf({ account: entries({ ...TIMED_OUT, reason }), starvation: stalled("freeze") }),
+      causeOf({ account: entries({ ...TIMED_OUT, reason }), hostStalls: stalled("freeze") }),
       "host-stall",
       reason,
     );
@@ -584,7 +584,7 @@ test("a stall explains lost connections and the store's own timeouts", () => {
 
 test("only enough requests of the mix, to the same members at the same time, refute a slow host", () => {
   const deletes = entries({ workload: "mix", shape: "delete" });
-  const hung = { put: between(0, 40, DEADLINE_REASON), starvation: stalled("neighbours") };
+  const hung = { put: between(0, 40, DEADLINE_REASON), hostStalls: stalled("neighbours") };
   assert.equal(kindOf({ ...hung, account: deletes.slice(0, 10) }), "liveness");
   assert.equal(kindOf({ ...hung, account: deletes.slice(0, 9) }), "inconclusive");
   assert.equal(kindOf({ ...hung, account: entries({ shape: "delete" }) }), "inconclusive");
@@ -595,13 +595,13 @@ test("only enough requests of the mix, to the same members at the same time, ref
 test("one write that passed the probe on the same member refutes a slow host", () => {
   const hung = { shape: "campaign", member: "n1", reason: DEADLINE_REASON, successes: 0 };
   const probe = { ...probed([hung, { ...hung, shape: "put", member: "n2" }]), shapes: ["put", "campaign"] };
-  assert.equal(kindOf({ events: [probe], starvation: stalled("neighbours") }), "liveness");
+  assert.equal(kindOf({ events: [probe], hostStalls: stalled("neighbours") }), "liveness");
 });
 
 test("a stall explains an unverified fault only from that fault's injection on", () => {
   const events = [{ atNs: 0, kind: "fault-injected", fault: "other" }, ...fault(20, 36)];
-  const explains = (cause: string, starvation, name = "cut") =>
-    new Stalls(starvation, 10 * S).explainsUnverified(
+  const explains = (cause: string, hostStalls, name = "cut") =>
+    new Stalls(hostStalls, 10 * S).explainsUnverified(
       { atNs: 35 * S, fault: name, cause },
       faultSpans(events).filter((span) => span.name === name),
     );
@@ -659,20 +659,20 @@ test("a workload is checked on each of two members, even without any request of 
 });
 
 test("a stall explains requests that were dropped, or lost shortly before a new leader was seen", () => {
-  const starvation = stalled("neighbours");
+  const hostStalls = stalled("neighbours");
   assert.equal(
-    causeOf({ starvation, account: dropped("store").map((entry) => ({ ...entry, reason: "not sent: full" })) }),
+    causeOf({ hostStalls, account: dropped("store").map((entry) => ({ ...entry, reason: "not sent: full" })) }),
     "host-stall",
   );
   const events = [0, 15].map((second, term) => ({ atNs: second * S, kind: "leader", member: "n1", term }));
   const put = (second: number, _: string, i: number) => second >= 10 && second < 13 && i % 20 > 0 && DEADLINE_REASON;
-  assert.equal(causeOf({ starvation, events, put }), "host-stall");
+  assert.equal(causeOf({ hostStalls, events, put }), "host-stall");
 });
 
 test("a shape that is rejected under deliberate overload does not refute a slow host", () => {
   const phase = { loop: { kind: "closed", concurrency: 1000 } } as const;
   const account = entries({ ...TIMED_OUT, workload: "mix", shape: "delete" });
-  const hung = { phase, account, starvation: stalled("neighbours") };
+  const hung = { phase, account, hostStalls: stalled("neighbours") };
   assert.equal(kindOf(hung), "liveness");
   assert.equal(kindOf({ ...hung, put: between(20, 40, BACKPRESSURE) }), "inconclusive,planned-errors");
 });

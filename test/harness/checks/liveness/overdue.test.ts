@@ -9,7 +9,7 @@ import type { Call, CallResult } from "../../../../src/harness/model/calls.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import { formatTimestamp } from "../../../../src/harness/model/format.ts";
 import type { LockRecord, OperationRecord, WatcherRecord } from "../../../../src/harness/model/history.ts";
-import type { Starvation } from "../../../../src/harness/model/samples.ts";
+import type { HostStall } from "../../../../src/harness/model/samples.ts";
 import { leaseRecord } from "../simulated-leases.ts";
 
 const S = 1e9;
@@ -24,7 +24,7 @@ const HEADER = {
 } as const;
 
 /** The evidence for a run with the default election timeout, so that what is due may take 7 s. */
-function evidenceOf({ events = [], ...records }: Partial<LivenessHistory>, starvation: readonly Starvation[] = []) {
+function evidenceOf({ events = [], ...records }: Partial<LivenessHistory>, hostStalls: readonly HostStall[] = []) {
   const end = { atNs: 99 * S, kind: "converged", converged: true, revisions: {}, unserved: {} } as const;
   const [evidence] = checkLiveness(
     { header: HEADER, operations: new Operations(), ...records, events: [...events, end] },
@@ -35,12 +35,12 @@ function evidenceOf({ events = [], ...records }: Partial<LivenessHistory>, starv
       electionTimeoutMs: 1000,
       deadlineMs: 2000,
       hasQuota: false,
-      starvation,
+      hostStalls,
     },
   );
   return evidence;
 }
-const kindOf = (run: Partial<LivenessHistory>, starvation?: readonly Starvation[]) => evidenceOf(run, starvation)?.kind;
+const kindOf = (run: Partial<LivenessHistory>, hostStalls?: readonly HostStall[]) => evidenceOf(run, hostStalls)?.kind;
 const at = (second: number) => ({ member: "n1", startNs: second * S, endNs: second * S });
 const fault = (from: number, to: number): RunEvent[] => [
   { atNs: from * S, kind: "fault-injected", fault: "cut", members: ["n1"], description: "" },

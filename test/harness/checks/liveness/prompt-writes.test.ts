@@ -11,7 +11,7 @@ const BUSY = [{ startNs: 0, endNs: 90 * S, resource: "cpu", cause: "neighbours" 
 
 /** The reads of n2 and n3 hang from 10 s to 15 s. One request in `oneIn` is a put. */
 function kindOfHungReads(scenario: Scenario, oneIn = 4): string {
-  const { records, events, liveness } = runOf({ starvation: BUSY, ...scenario });
+  const { records, events, liveness } = runOf({ hostStalls: BUSY, ...scenario });
   const hung = runOf({ put: (second, member) => member !== "n1" && between(10, 15, DEADLINE_REASON)(second) });
   const reads = hung.records.map(
     (record): OperationRecord => ({
@@ -47,7 +47,7 @@ test("a slow host excuses hung reads if their members' writes were slow, lost or
   assert.equal(kindOfHungReads({ put: between(10, 15, DEADLINE_REASON) }), "inconclusive");
   assert.equal(kindOfHungReads({}, 31), "inconclusive");
   const freeze = { startNs: 9 * S, endNs: 10 * S, resource: "cpu", cause: "freeze" } as const;
-  assert.equal(kindOfHungReads({ starvation: [...BUSY, freeze] }), "inconclusive");
+  assert.equal(kindOfHungReads({ hostStalls: [...BUSY, freeze] }), "inconclusive");
 });
 
 test("a slow host excuses a shape that times out for a whole interval only if most writes are slow too", () => {
@@ -60,10 +60,10 @@ test("a slow host excuses a shape that times out for a whole interval only if mo
     endNs: 3 * S,
   };
   const account = [{ ...keepalives, outcome: "unknown", reason: DEADLINE_REASON }] as const;
-  assert.equal(kindOf({ account, starvation: BUSY, put: () => 0.079 }), "liveness");
-  assert.equal(kindOf({ account, starvation: BUSY, put: () => 0.6 }), "inconclusive");
-  assert.equal(kindOf({ account, starvation: BUSY, put: (_, __, i) => i % 5 < 2 && 0.6 }), "liveness");
-  assert.equal(kindOf({ account, starvation: BUSY, put: (_, __, i) => i % 5 < 3 && 0.6 }), "inconclusive");
+  assert.equal(kindOf({ account, hostStalls: BUSY, put: () => 0.079 }), "liveness");
+  assert.equal(kindOf({ account, hostStalls: BUSY, put: () => 0.6 }), "inconclusive");
+  assert.equal(kindOf({ account, hostStalls: BUSY, put: (_, __, i) => i % 5 < 2 && 0.6 }), "liveness");
+  assert.equal(kindOf({ account, hostStalls: BUSY, put: (_, __, i) => i % 5 < 3 && 0.6 }), "inconclusive");
 });
 
 test("prompt writes count across epochs, and say nothing about a scan", () => {

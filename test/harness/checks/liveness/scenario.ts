@@ -84,7 +84,7 @@ export function runOf({ put = () => false, form, phase, events = [], end, thresh
     electionTimeoutMs: 1000,
     deadlineMs: 2000,
     hasQuota: false,
-    starvation: [],
+    hostStalls: [],
     ...options,
   };
   return { records, events: all, liveness };
@@ -110,7 +110,9 @@ export const fault = (from: number, to: number): RunEvent[] => [
   { atNs: from * S, kind: "fault-injected", fault: "cut", members: ["n1"], description: "" },
   { atNs: to * S, kind: "fault-healed", fault: "cut" },
 ];
-export const starved = (from: number, to: number) => [{ startNs: from * S, endNs: to * S, resource: "cpu" } as const];
+export const shortOfCpu = (from: number, to: number) => [
+  { startNs: from * S, endNs: to * S, resource: "cpu" } as const,
+];
 export const refused = (member: string, second: number): RunEvent => ({
   atNs: second * S,
   kind: "member-refused",

@@ -3,12 +3,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DEADLINE_REASON } from "../../../../src/harness/model/history.ts";
 import { agreed } from "../carried-state.ts";
-import { between, evidenceOf, HEADER, INTERNAL, kindOf, MEMBERS, runOf, S, starved } from "./scenario.ts";
+import { between, evidenceOf, HEADER, INTERNAL, kindOf, MEMBERS, runOf, S, shortOfCpu } from "./scenario.ts";
 
 const CORRUPT = "etcdserver: corrupt cluster";
 
 test("a stall does not excuse a member that refuses its requests after the load", () => {
-  const kindWith = (errors) => kindOf({ end: { unserved: { n1: "reads" }, ...errors }, starvation: starved(41, 62) });
+  const kindWith = (errors) =>
+    kindOf({ end: { unserved: { n1: "reads" }, ...errors }, hostStalls: shortOfCpu(41, 62) });
   assert.equal(kindWith({ frequentReason: "deadline exceeded", wasRefused: false }), "inconclusive");
   assert.equal(kindWith({ frequentReason: "boom", wasRefused: true }), "liveness");
   // Earlier releases stored only the message.
@@ -28,7 +29,7 @@ test("a stall does not excuse a probe that was mostly refused, even if its last 
       shapes: ["put"],
       failures,
     };
-    return kindOf({ events: [probe], starvation: starved(62, 82) });
+    return kindOf({ events: [probe], hostStalls: shortOfCpu(62, 82) });
   };
   assert.equal(kindWith(DEADLINE_REASON), "inconclusive");
   assert.equal(kindWith(`data loss: ${CORRUPT}`), "liveness");

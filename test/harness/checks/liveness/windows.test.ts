@@ -46,7 +46,7 @@ function runOf({ seconds = 3000, loop = OPEN, puts, liveness, ...history }: Scen
     ...history,
     seconds,
     events,
-    options: { liveness: { ...limits, intervals, starvation: [], account, ...liveness } },
+    options: { liveness: { ...limits, intervals, hostStalls: [], account, ...liveness } },
   };
 }
 
@@ -114,7 +114,7 @@ test("a shape that is too rare for any window is evaluated over its gap", () => 
 });
 
 test("a stall that is measured epochs later excuses timeouts, but no refusals and no later outage", () => {
-  const liveness = { starvation: [{ startNs: 100 * S, endNs: 150 * S, resource: "cpu" } as const] };
+  const liveness = { hostStalls: [{ startNs: 100 * S, endNs: 150 * S, resource: "cpu" } as const] };
   const stalled = between(100, 150, TIMED_OUT);
   match(livenessOf({ seconds: 600, liveness, puts: stalled }), /^inconclusive: .* The host stalled /);
   match(livenessOf({ seconds: 600, liveness, puts: between(100, 150, REFUSED) }), /^liveness/);
@@ -153,7 +153,7 @@ test("a timeout that a request of the next segment overtakes is lost, unless an 
   const run = {
     seconds: 100,
     operations,
-    liveness: { starvation: [{ startNs: 6 * S, endNs: 9 * S, resource: "cpu" } as const] },
+    liveness: { hostStalls: [{ startNs: 6 * S, endNs: 9 * S, resource: "cpu" } as const] },
   };
   const events = [0, 14.5].map((second, term) => ({ atNs: second * S, kind: "leader", member: "n1", term }) as const);
   match(livenessOf(run), /^liveness/);
@@ -191,8 +191,8 @@ test("a lease that does not expire is reported once, however many epochs see it"
 
 test("a stall goes on excusing a wait in the epochs that are no longer given it", () => {
   const leases = [leaseRecord("grant", 0, 0, 2), leaseRecord("time-to-live", 40, 40, 2)];
-  const starvation = [{ startNs: S, endNs: 39 * S, resource: "cpu", cause: "freeze" } as const];
-  const { interim } = inEpochs(runOf({ leases, liveness: { starvation } }), 300);
+  const hostStalls = [{ startNs: S, endNs: 39 * S, resource: "cpu", cause: "freeze" } as const];
+  const { interim } = inEpochs(runOf({ leases, liveness: { hostStalls } }), 300);
   deepEqual(new Set(interim.map(({ cause }) => cause)), new Set(["host-stall"]));
 });
 

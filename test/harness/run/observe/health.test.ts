@@ -32,9 +32,9 @@ async function probe(changes: (nowMs: () => number) => Partial<HealthQueries>) {
   return { mismatch, waitedMs: nowMs };
 }
 
-function evidenceOf(mismatch: HealthMismatch | null, starvation: readonly object[] = []) {
+function evidenceOf(mismatch: HealthMismatch | null, hostStalls: readonly object[] = []) {
   const event = { kind: "health-probed", startNs: 0, atNs: 20e9, members: ["n1"], mismatches: [mismatch] };
-  return checkHealth([event], { unhealed: [] }, new Stalls(starvation, 10e9))[0];
+  return checkHealth([event], { unhealed: [] }, new Stalls(hostStalls, 10e9))[0];
 }
 
 test("agreement either way ends the probe without a wait", async () => {

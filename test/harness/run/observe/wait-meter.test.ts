@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { lengthOf } from "../../../../src/harness/metrics/intervals.ts";
 import { SpanSet } from "../../../../src/harness/metrics/span-set.ts";
-import { starvationText } from "../../../../src/harness/model/starvation.ts";
+import { stallsText } from "../../../../src/harness/model/host-stalls.ts";
 import { WaitMeter } from "../../../../src/harness/run/observe/wait-meter.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
@@ -67,7 +67,7 @@ function measure(changes: Partial<typeof QUIET>) {
   const host = { ...QUIET, ...changes };
   const meter = meterOf(changes);
   return {
-    stalls: starvationText(meter.starvation(host.delays, new SpanSet(host.faults))),
+    stalls: stallsText(meter.stalls(host.delays, new SpanSet(host.faults))),
     saturated: meter.saturated,
     ...(meter.hiddenCpuLimit !== undefined && { hiddenCpuLimit: meter.hiddenCpuLimit }),
   };

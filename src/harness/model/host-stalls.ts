@@ -1,5 +1,5 @@
-/** Classifies and describes the periods in which the host starved a run. */
-import type { Starvation } from "./samples.ts";
+/** Classifies and describes stalls: the periods in which the host withheld CPU or disk time from a run. */
+import type { HostStall } from "./samples.ts";
 
 /**
  * The share of the load outside throttling from which its throughput stands for that of the whole. Less proves nothing,
@@ -7,7 +7,7 @@ import type { Starvation } from "./samples.ts";
  */
 export const UNTHROTTLED_SHARE_MIN = 0.4;
 
-const LABELS: Readonly<Record<NonNullable<Starvation["cause"]> | Starvation["resource"], string>> = {
+const LABELS: Readonly<Record<NonNullable<HostStall["cause"]> | HostStall["resource"], string>> = {
   cpu: "short of CPU",
   disk: "disk stalled",
   freeze: "frozen",
@@ -19,19 +19,19 @@ const LABELS: Readonly<Record<NonNullable<Starvation["cause"]> | Starvation["res
 };
 
 /** Whether processes did not run at all. Their peers then drop connections, and leases expire. */
-export function isHalt({ cause }: Starvation): boolean {
+export function isHalt({ cause }: HostStall): boolean {
   return cause === "freeze" || cause === "stop";
 }
 
 /** Whether the members only ran more slowly, which does not show that their clients were delayed. */
-export function isContention(stall: Starvation): boolean {
+export function isContention(stall: HostStall): boolean {
   return stall.cause !== undefined && !isHalt(stall);
 }
 
 /** Such as "frozen for 5.2 s, disk stalled for 0.6 s". */
-export function starvationText(starvation: readonly Starvation[]): string {
+export function stallsText(stalls: readonly HostStall[]): string {
   const totalsNs = new Map<string, number>();
-  for (const { cause, resource, startNs, endNs } of starvation) {
+  for (const { cause, resource, startNs, endNs } of stalls) {
     const label = LABELS[cause ?? resource];
     totalsNs.set(label, (totalsNs.get(label) ?? 0) + endNs - startNs);
   }

@@ -6,9 +6,9 @@ import type { Registry } from "../../registry.ts";
 type Kinds = Registry["targets"];
 
 /** Those of `targets` that are builds of the same store as `against`. Another store's speed is no regression. */
-export function ofPinnedStore(targets: readonly string[], against: string | null, kinds: Kinds): readonly string[] {
-  const pinned = against === null ? null : storeOf(against, kinds);
-  return pinned === null ? [] : targets.filter((text) => storeOf(text, kinds) === pinned);
+export function ofPreviousStore(targets: readonly string[], against: string | null, kinds: Kinds): readonly string[] {
+  const store = against === null ? null : storeOf(against, kinds);
+  return store === null ? [] : targets.filter((text) => storeOf(text, kinds) === store);
 }
 
 /** Null for a running cluster, which cannot be launched in pairs. */

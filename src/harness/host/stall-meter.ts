@@ -1,17 +1,17 @@
 /**
- * Detects when the host starves the run of CPU or disk time. It measures the harness's own delays, which works on every
- * system. `WaitMeter` adds the members' waits where they can be read.
+ * Detects stalls, in which the host withholds CPU or disk time. It measures the harness's own delays, which works on
+ * every system. `WaitMeter` adds the members' waits where they can be read.
  */
 import { open, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Clock, Timer } from "../../env/clock.ts";
-import type { Starvation } from "../model/samples.ts";
+import type { HostStall } from "../model/samples.ts";
 
 const TICK_MS = 10;
-/** CPU starvation is detected in windows of this length. */
+/** A shortage of CPU is detected in windows of this length. */
 export const WINDOW_NS = 500e6;
-/** A window is starved when timers were overdue for more than this share of it. */
+/** A window is a stall when timers were overdue for more than this share of it. */
 const OVERDUE_SHARE_MAX = 0.5;
 /** A single timer that is this late shows that the process did not run at all, unless it was busy meanwhile. */
 const FREEZE_NS = 2e9;
@@ -21,8 +21,8 @@ const SYNC_STALL_NS = 500e6;
 const PROBE_FILE = "sync-probe";
 
 /** Combines the intervals of several meters, in time order. Overlapping ones of the same kind become one. */
-export function unionOf(intervals: readonly Starvation[]): readonly Starvation[] {
-  const union: Starvation[] = [];
+export function unionOf(intervals: readonly HostStall[]): readonly HostStall[] {
+  const union: HostStall[] = [];
   for (const interval of intervals.toSorted((a, b) => a.startNs - b.startNs)) {
     const last = union.findLastIndex(
       ({ resource, cause }) => resource === interval.resource && cause === interval.cause,
@@ -34,12 +34,12 @@ export function unionOf(intervals: readonly Starvation[]): readonly Starvation[]
   return union;
 }
 
-/** Measures starvation from construction until `stop`. */
-export class StarvationMeter {
+/** Measures stalls from construction until `stop`. */
+export class StallMeter {
   readonly #clock: Clock;
   readonly #nowNs: () => number;
   readonly #cpuNs: () => number;
-  #found: Starvation[] = [];
+  #found: HostStall[] = [];
   readonly #stopped = new AbortController();
   #lastSyncsNs: readonly [number, number] = [0, 0];
   #timer: Timer | null = null;
@@ -64,16 +64,16 @@ export class StarvationMeter {
     return Math.min(...this.#lastSyncsNs);
   }
 
-  /** The starved intervals so far, in time order. */
-  get found(): readonly Starvation[] {
+  /** The stalls so far, in time order. */
+  get found(): readonly HostStall[] {
     // A long run asks regularly, so a stall that lasts takes no more memory than a short one.
     const union = unionOf(this.#found);
     this.#found = [...union];
     return union;
   }
 
-  /** Resolves with the starved intervals in time order. May be called more than once. */
-  async stop(): Promise<readonly Starvation[]> {
+  /** Resolves with the stalls in time order. May be called more than once. */
+  async stop(): Promise<readonly HostStall[]> {
     this.#timer?.cancel();
     this.#stopped.abort();
     await this.#syncing;

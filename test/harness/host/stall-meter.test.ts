@@ -1,15 +1,15 @@
-/** Tests the starvation meter with a manual clock whose timers fire late by a controlled amount. */
+/** Tests the stall meter with a manual clock whose timers fire late by a controlled amount. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { StarvationMeter, unionOf } from "../../../src/harness/host/starvation-meter.ts";
+import { StallMeter, unionOf } from "../../../src/harness/host/stall-meter.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
-test("overdue timers are starvation once they take up most of the time; jitter is not", async () => {
+test("overdue timers are a stall once they take up most of the time; jitter is not", async () => {
   const clock = new ManualClock();
   const originMs = clock.monotonicMs();
   let lostMs = 0;
   let cpuNs = 0;
-  const meter = new StarvationMeter(
+  const meter = new StallMeter(
     clock,
     () => (clock.monotonicMs() - originMs + lostMs) * 1e6,
     () => cpuNs,
@@ -35,7 +35,7 @@ test("overdue timers are starvation once they take up most of the time; jitter i
   assert.equal(clock.hasTimers, false);
 });
 
-test("time in which several threads were starved counts once", () => {
+test("time in which several threads were stalled counts once", () => {
   const cpu = (startNs: number, endNs: number) => ({ startNs, endNs, resource: "cpu" }) as const;
   const disk = { startNs: 2, endNs: 3, resource: "disk" } as const;
   assert.deepEqual(unionOf([cpu(4, 6), cpu(8, 9), disk, cpu(1, 5), cpu(2, 3)]), [cpu(1, 6), disk, cpu(8, 9)]);
