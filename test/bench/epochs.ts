@@ -1,20 +1,10 @@
-/**
- * Measures the peak memory of checking a generated history in epochs, with recurring bursts of unknown writes.
- *
- *   npm run program -- bench/epochs [--operations 100000000] [--baseline 10000000] [--watched] [--smoke]
- *
- * The history streams, so the peak after `baseline` operations is that of a history of this length. Exits with 1 unless
- * every epoch passes, and the final peak is within 1.5 times that one and under 1 GB.
- */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { checkEpoch } from "../../src/harness/checks/epochs/step.ts";
 import { ArchiveFiles } from "../../src/harness/run/epochs/archive-files.ts";
 import { asStored, MODEL_OPTIONS } from "../harness/checks/epochs/equivalence.ts";
 import { streamOf } from "../harness/checks/epochs/stream.ts";
+import { temporaryFolder } from "../support/resources.ts";
 
 const GROWTH_MAX = 1.5;
 const PEAK_MEGABYTES_MAX = 1000;
@@ -32,9 +22,7 @@ const operations = Number(values.operations ?? (values.smoke ? 1.5e6 : 100e6));
 const baseline = Number(values.baseline ?? (values.smoke ? 1e6 : operations / 10));
 if (!(baseline > 0 && baseline <= operations)) throw new Error("expected 0 < --baseline <= --operations");
 
-const folder = mkdtempSync(join(tmpdir(), "faultline-epochs-"));
-process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
-for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
+const folder = temporaryFolder();
 
 const archive = new ArchiveFiles(folder);
 const checks = ["linearizable", "serializable", ...(values.watched ? ["watch"] : [])];

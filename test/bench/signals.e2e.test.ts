@@ -2,14 +2,14 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { constants, tmpdir } from "node:os";
-import { join } from "node:path";
+import { readdirSync, readFileSync } from "node:fs";
+import { constants } from "node:os";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { isRunning, type ProcessIdentity, processStart } from "../../src/harness/host/pid.ts";
 import { eventually } from "../support/etcd-server.ts";
 import { nightlyCases } from "../support/nightly.ts";
+import { temporaryFolder } from "../support/resources.ts";
 
 const BENCHMARK = fileURLToPath(new URL("./store.js", import.meta.url));
 const MEMBERS = 3;
@@ -17,8 +17,7 @@ const MEMBERS = 3;
 for (const signal of ["SIGTERM", ...nightlyCases("SIGHUP", "SIGINT")] as const)
   test(`${signal} to bench:store stops its servers and removes their folder`, async (t) => {
     if (process.platform !== "linux") return t.skip("needs /proc to find child processes");
-    const folder = mkdtempSync(join(tmpdir(), "faultline-signals-"));
-    t.after(() => rmSync(folder, { recursive: true, force: true }));
+    const folder = temporaryFolder(t);
     const benchmark = spawn(process.execPath, [BENCHMARK, "--smoke", "--only", "shapes", "--etcd", "none"], {
       stdio: "ignore",
       env: { ...process.env, TMPDIR: folder },

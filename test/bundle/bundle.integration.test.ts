@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
-import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
@@ -10,6 +9,7 @@ import { writeCodeCache } from "../../src/bundle/code-cache.ts";
 import { bundleFile, cacheFile, compileBundle, PROGRAMS } from "../../src/bundle/run.ts";
 import { freePorts, ServerProcess } from "../support/etcd-server.ts";
 import { Faultline } from "../support/faultline.ts";
+import { temporaryFolder } from "../support/resources.ts";
 
 const RUN = new URL("../../src/bundle/run.js", import.meta.url).href;
 
@@ -38,8 +38,7 @@ test("the cache of faultline has only a part of its functions, and so is a fract
 });
 
 test("a cache is ignored unless it is intact, belongs to this source, and only the bundle's writers can write it", (t) => {
-  const folder = fs.mkdtempSync(join(tmpdir(), "faultline-bundle-"));
-  t.after(() => fs.rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   const bundle = join(folder, "a.bundle.js");
   const cache = cacheFile(bundle);
   const runAfter = (change: () => void): readonly unknown[] => {

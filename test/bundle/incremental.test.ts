@@ -1,14 +1,13 @@
 /** When a bundle is rebuilt. */
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readFileSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { incrementalUpdate } from "../../src/bundle/incremental.ts";
+import { temporaryFolder } from "../support/resources.ts";
 
 test("a source that is edited during a build is bundled by the next one, and then no more", async (t) => {
-  const root = mkdtempSync(join(tmpdir(), "faultline-build-"));
-  t.after(() => rmSync(root, { recursive: true }));
+  const root = temporaryFolder(t);
   for (const folder of ["src/store", "dist"]) mkdirSync(join(root, folder), { recursive: true });
   const source = "src/store/main.ts";
   writeFileSync(join(root, source), "original");
@@ -23,8 +22,7 @@ test("a source that is edited during a build is bundled by the next one, and the
 });
 
 test("a source that is edited during a build and then reverted is bundled again, as is an edited bundle", async (t) => {
-  const root = mkdtempSync(join(tmpdir(), "faultline-build-"));
-  t.after(() => rmSync(root, { recursive: true }));
+  const root = temporaryFolder(t);
   for (const folder of ["src", "dist"]) mkdirSync(join(root, folder));
   const source = join(root, "src/main.ts");
   const bundle = join(root, "dist/bundle.js");

@@ -1,22 +1,22 @@
 /** When a stage of the build runs, and that it never leaves stale outputs. */
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
-import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { filesUnder } from "../../src/bundle/files.ts";
 import { updateStage } from "../../src/bundle/stage.ts";
 import { STAMP_FILE } from "../../src/harness/targets/package-identity.ts";
+import { temporaryFolder } from "../support/resources.ts";
 
 const CACHE = "dist/.tsbuildinfo";
 
 /** A package that has been built once, by a compiler that trusts its cache as tsc does. */
 class Project {
-  readonly root = fs.mkdtempSync(join(tmpdir(), "faultline-stage-"));
+  readonly root: string;
   #seconds = 1000;
 
   constructor(t: TestContext) {
-    t.after(() => fs.rmSync(this.root, { recursive: true }));
+    this.root = temporaryFolder(t);
     this.write("src/a.ts", "a");
     this.write("src/b.ts", "b");
     this.build();

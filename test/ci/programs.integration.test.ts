@@ -1,15 +1,13 @@
 /** The test programs of .ci/run and .ci/nightly end with their code and output, even if Node's teardown hangs. */
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
-import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { test } from "node:test";
-import { removeOnExit } from "../support/resources.ts";
+import { temporaryFolder } from "../support/resources.ts";
 import { PASSES, run } from "./project.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "faultline-programs-"));
-removeOnExit(folder);
+const folder = temporaryFolder();
 const fifo = join(folder, "fifo");
 execFileSync("mkfifo", [fifo]);
 

@@ -1,9 +1,8 @@
 /** Runs test/run.ts on a small project of test files. */
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { removeOnExit } from "../support/resources.ts";
+import { temporaryFolder } from "../support/resources.ts";
 
 const IMPORTS = `
 import assert from "node:assert/strict";
@@ -18,8 +17,7 @@ export const PASSES = 'test("passes", () => {});';
  * the same array `log`.
  */
 export function run(files: Readonly<Record<string, string>>, args = ["unit"], env = {}, nodeOptions: string[] = []) {
-  const cwd = mkdtempSync(join(tmpdir(), "faultline-tests-"));
-  removeOnExit(cwd);
+  const cwd = temporaryFolder();
   for (const folder of ["test", "dist/test"]) mkdirSync(join(cwd, folder), { recursive: true });
   writeFileSync(join(cwd, "package.json"), '{ "type": "module" }');
   writeFileSync(join(cwd, "dist/test/log.js"), "export const log = [];");

@@ -1,17 +1,15 @@
 /** The step runner, on scripts with tiny steps, and on .ci/run and .ci/nightly with simulated steps. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { removeOnExit } from "../support/resources.ts";
+import { temporaryFolder } from "../support/resources.ts";
 
 /** Writes a script whose steps are given as `"NAME LIMIT": BODY`. Its step `build` fails if `broken` exists. */
 function scriptWith(steps: Record<string, string>, settings = "") {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-steps-"));
-  removeOnExit(folder);
+  const folder = temporaryFolder();
   const declarations = Object.entries({ "build 1m": "[ ! -e broken ]", ...steps }).map(
     ([head, body]) => `step ${head} text\nstep_${head.split(" ")[0]}() {\n${body}\n}`,
   );
@@ -36,8 +34,7 @@ function scriptWith(steps: Record<string, string>, settings = "") {
  * it is `failing`. Today is the `weekday`, from 1 for Monday.
  */
 function simulate(path: string, args: string[], { seconds = "0", failing = "", weekday = 1 } = {}) {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-steps-"));
-  removeOnExit(folder);
+  const folder = temporaryFolder();
   const simulation = `
     results='${folder}'
     # Once unset, SECONDS no longer follows the real clock.

@@ -4,15 +4,14 @@
  */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { after, before, test } from "node:test";
+import { before, test } from "node:test";
 import { readPage } from "../docs/markdown.ts";
 import { freePorts, ServerProcess } from "../support/etcd-server.ts";
+import { temporaryFolder } from "../support/resources.ts";
 
-const project = mkdtempSync(join(tmpdir(), "faultline-client-project-"));
-after(() => rmSync(project, { recursive: true, force: true }));
+const project = temporaryFolder();
 
 function exec(program: string, args: readonly string[], cwd = project): Promise<string> {
   return new Promise((done, fail) => {

@@ -1,7 +1,6 @@
 /** Endpoints, balancing and retries of the client, against fake members. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parseEndpoint, splitEndpoints, withDefaultScheme } from "../../src/client/endpoints.ts";
@@ -25,6 +24,7 @@ import {
   TxnResponse,
 } from "../../src/proto/gen/etcdserverpb.ts";
 import { Auth, Cluster, KV, Maintenance } from "../../src/proto/gen/rpc.ts";
+import { temporaryFolder } from "../support/resources.ts";
 import { clientOf, startMember } from "./member.ts";
 
 test("endpoints are parsed with and without scheme and port", () => {
@@ -58,7 +58,7 @@ test("an endpoint may be a Unix socket, whose name is its host", () => {
 });
 
 test("a client reaches a member over a Unix socket", async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-"));
+  const folder = temporaryFolder();
   const path = join(folder, "etcd.sock");
   const server = new GrpcServer({ trace: SILENT, clock: nodeClock });
   server.unary(KV.Range, () => RangeResponse.create({ count: 7 }));

@@ -6,15 +6,15 @@
  * therefore has one copy of each error class.
  */
 import { execFileSync } from "node:child_process";
-import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { temporaryFolder } from "../support/resources.ts";
 
 /** Each export of the package, and its source file in src/client. */
 const ENTRIES = { ".": "node", "./txn": "txn" };
 
 const destination = resolve(process.argv[2] ?? ".");
-const work = mkdtempSync(join(tmpdir(), "faultline-client-"));
+const work = temporaryFolder();
 const folder = join(work, "package");
 
 function compile(): void {
@@ -66,15 +66,11 @@ function describe(): void {
   copyFileSync("LICENSE", join(folder, "LICENSE"));
 }
 
-try {
-  compile();
-  describe();
-  mkdirSync(destination, { recursive: true });
-  const name = execFileSync("npm", ["pack", "--silent", "--pack-destination", destination], {
-    cwd: folder,
-    encoding: "utf8",
-  });
-  console.log(join(destination, name.trim()));
-} finally {
-  rmSync(work, { recursive: true, force: true });
-}
+compile();
+describe();
+mkdirSync(destination, { recursive: true });
+const name = execFileSync("npm", ["pack", "--silent", "--pack-destination", destination], {
+  cwd: folder,
+  encoding: "utf8",
+});
+console.log(join(destination, name.trim()));

@@ -1,8 +1,7 @@
 /** What `faultline check` could not decide is said in every output, also after a suite has accepted a finding. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, readFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { resultOf } from "../../src/commands/run/result.ts";
@@ -25,7 +24,7 @@ import { VALID, verdictOf } from "../harness/reproduce/failures.ts";
 import { FakeContext } from "../harness/run/series/series-context.ts";
 import { fakeSuiteRunner, suiteOf } from "../harness/suite/fake-runner.ts";
 import { FAULTLINE } from "../support/faultline.ts";
-import { removeOnExit } from "../support/resources.ts";
+import { temporaryFolder } from "../support/resources.ts";
 
 const ok = (response: object) => ({ kind: "ok", response });
 const put = (key: string, value: string, revision: number) =>
@@ -61,8 +60,7 @@ test("every output of a pass says how many responses were undecided", async () =
   );
   assert.equal(check({}, wrongError).status, 2);
 
-  const folder = mkdtempSync(join(tmpdir(), "faultline-undecided-"));
-  removeOnExit(folder);
+  const folder = temporaryFolder();
   const markdown = join(folder, "summary.md");
   const shown = /: linearizable\. 1 response could not be decided\./;
   const { status, stdout } = check({}, [...wrongError, ...reads], "--markdown", markdown);

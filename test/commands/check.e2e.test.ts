@@ -2,19 +2,18 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { BUILT_IN } from "../../src/harness/registry.ts";
 import { checkHistory } from "../../src/harness/run/evaluate/evaluate.ts";
 import { checkRunFolder } from "../../src/harness/run/layouts.ts";
 import { STALLED_RUN } from "../harness/stored/released-results.ts";
 import { FAULTLINE } from "../support/faultline.ts";
+import { temporaryFolder } from "../support/resources.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "faultline-check-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = temporaryFolder();
 
 const HEADER = '{"type":"history","initialRevision":1}';
 const PUT =

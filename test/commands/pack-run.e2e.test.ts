@@ -1,8 +1,7 @@
 /** Tests `faultline pack`, which exports a run as one file with a runnable plan and the run's evidence. */
 
 import assert from "node:assert/strict";
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
@@ -14,6 +13,7 @@ import { gate } from "../../src/harness/run/evaluate/gate.ts";
 import { openHistory } from "../../src/harness/stored/reader.ts";
 import { readPlan, readSamples, readVerdict, writeVerdict } from "../../src/harness/stored/run-files.ts";
 import { Faultline } from "../support/faultline.ts";
+import { temporaryFolder } from "../support/resources.ts";
 
 const EXAMPLE = "reports/example";
 
@@ -24,7 +24,7 @@ async function firstPut(folder: string): Promise<OperationRecord> {
 }
 
 test("a pack parses as the same plan and contains each finding with its operations and nearby log lines", async () => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-pack-"));
+  const folder = temporaryFolder();
   try {
     cpSync(EXAMPLE, folder, { recursive: true });
     const put = await firstPut(folder);
@@ -73,7 +73,7 @@ test("a pack parses as the same plan and contains each finding with its operatio
 });
 
 test("a folder without a verdict is rejected with a one-line error", async () => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-pack-"));
+  const folder = temporaryFolder();
   try {
     writeFileSync(join(folder, "plan.json"), "{}");
     const { code, stderr } = await new Faultline(["pack", folder]).ended;
@@ -85,8 +85,7 @@ test("a folder without a verdict is rejected with a one-line error", async () =>
 });
 
 test("the pack of a missed threshold quotes the logs of the threshold's interval, and no others", async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-pack-"));
-  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = temporaryFolder(t);
   cpSync(EXAMPLE, folder, { recursive: true });
   const { startedAt, stretches = [], durationNs } = readSamples(folder);
   const cut = stretches.find(({ faults }) => faults.length > 0) ?? assert.fail("the example has a fault");

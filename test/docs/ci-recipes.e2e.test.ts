@@ -16,13 +16,13 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { runInNewContext } from "node:vm";
 import { parse } from "yaml";
 import { eventually, isInstalled } from "../support/etcd-server.ts";
 import { nightlyTest } from "../support/nightly.ts";
+import { temporaryFolder } from "../support/resources.ts";
 import { readPage } from "./markdown.ts";
 import { evaluateExpression, readRecipe } from "./recipes.ts";
 
@@ -60,9 +60,8 @@ const blockMatching = (pattern: RegExp): string =>
 const WORKFLOWS = { gate: blockMatching(/^name: gate\n/), nightly: readRecipe("nightly.yml") };
 const GITLAB = readRecipe("gitlab-ci.yml");
 const JENKINS = readRecipe("Jenkinsfile");
-const scratch = mkdtempSync(join(tmpdir(), "faultline-recipes-"));
+const scratch = temporaryFolder();
 const DOWNLOAD = join(scratch, "action");
-after(() => rmSync(scratch, { recursive: true, force: true }));
 const skip = !(isInstalled("etcd") && isInstalled("make")) && "no etcd or no make on the PATH";
 
 let environment: NodeJS.ProcessEnv = { ...process.env, NO_COLOR: "1", npm_config_prefer_offline: "true" };

@@ -4,10 +4,9 @@
  */
 
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import type { Command } from "commander";
 import { parseDocument } from "yaml";
@@ -22,11 +21,11 @@ import { BUILT_IN } from "../../src/harness/registry.ts";
 import { checkHistory } from "../../src/harness/run/evaluate/evaluate.ts";
 import { loadSuite } from "../../src/harness/suite/load.ts";
 import { parseTargetFile } from "../../src/harness/targets/file/parse.ts";
+import { temporaryFolder } from "../support/resources.ts";
 import { type Block, type Example, readPage, readPages, wordsOf } from "./markdown.ts";
 import { recipeBlocks, recipeCommands } from "./recipes.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "faultline-docs-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = temporaryFolder();
 
 const PAGES = readPages();
 const RECIPES = recipeBlocks();

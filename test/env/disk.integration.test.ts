@@ -3,8 +3,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants } from "node:fs";
-import { mkdir, mkdtemp, readdir, readFile, readlink, rm, stat, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { mkdir, readdir, readFile, readlink, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { type TestContext, test } from "node:test";
@@ -12,6 +11,7 @@ import type { ClusterId, LogIndex, MemberId, Term } from "../../src/base/ids.ts"
 import { DirectoryInUse, lockDirectory } from "../../src/env/node/directory-lock.ts";
 import { nodeDisk } from "../../src/env/node/disk.ts";
 import { openWal } from "../../src/etcd/wal/wal.ts";
+import { temporaryFolder } from "../support/resources.ts";
 
 test("files are written at offsets, truncated, listed in order, renamed and removed", async (t) => {
   const disk = nodeDisk(await temporary(t));
@@ -177,7 +177,6 @@ test("exactly one of several racing processes takes over a stale lock", async (t
 });
 
 async function temporary(t: TestContext): Promise<string> {
-  const path = await mkdtemp(join(tmpdir(), "faultline-disk-"));
-  t.after(() => rm(path, { recursive: true, force: true }));
+  const path = temporaryFolder(t);
   return path;
 }

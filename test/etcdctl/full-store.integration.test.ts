@@ -1,12 +1,12 @@
 /** Recovery from a NOSPACE alarm with the commands from etcd's documentation. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { symlinkSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { whyUnavailable } from "../support/etcd-server.ts";
+import { temporaryFolder } from "../support/resources.ts";
 import { startWithFixedIds } from "./fixed-ids.ts";
 import { etcdctl } from "./world.ts";
 
@@ -26,8 +26,7 @@ for (const kind of ["etcd-ts", "etcd"] as const) {
     skip: whyUnavailable(kind) ?? false,
   }, async (context) => {
     const server = await startWithFixedIds(context, kind, [`--quota-backend-bytes=${QUOTA_BYTES}`]);
-    const programs = mkdtempSync(join(tmpdir(), "faultline-path-"));
-    context.after(() => rmSync(programs, { recursive: true, force: true }));
+    const programs = temporaryFolder(context);
     symlinkSync(fileURLToPath(new URL("../../src/etcdctl/main.js", import.meta.url)), join(programs, "etcdctl"));
     const value = "v".repeat(QUOTA_BYTES / 8);
     let full = await etcdctl(server.endpoint, ["put", "key"], value);

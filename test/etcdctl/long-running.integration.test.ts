@@ -1,8 +1,7 @@
 /** `make-mirror`, `check`, `watch` with a command, and what needs the real executable, against etcd-ts. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, readdirSync, symlinkSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
@@ -14,12 +13,12 @@ import { splitWords } from "../../src/etcdctl/txn-parse.ts";
 import { clientOf } from "../client/member.ts";
 import { eventually, freePorts, ServerProcess } from "../support/etcd-server.ts";
 import { Cleanups } from "../support/owner.ts";
-import { removeOnExit } from "../support/resources.ts";
+import { temporaryFolder } from "../support/resources.ts";
 import { CA as CA_BUNDLE, pemFile } from "../support/tls.ts";
 import { type Result, type Running, start } from "./world.ts";
 
 const cleanups = new Cleanups();
-const folder = mkdtempSync(join(tmpdir(), "faultline-etcdctl-"));
+const folder = temporaryFolder();
 let source: ServerProcess;
 /** A second cluster, with TLS and authentication. */
 let secured: ServerProcess;
@@ -43,8 +42,6 @@ function bash(script: string): { readonly stdout: string; readonly stderr: strin
 }
 
 before(async () => {
-  const remove = removeOnExit(folder);
-  cleanups.after(async () => remove());
   symlinkSync(fileURLToPath(new URL("../../src/etcdctl/main.js", import.meta.url)), join(folder, "ctl"));
   const ports = (await freePorts(cleanups, 6)) as [number, number, number, number, number, number];
   closedPort = ports[5];

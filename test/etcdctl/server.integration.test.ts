@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { type ServerProcess, whyUnavailable } from "../support/etcd-server.ts";
 import { Cleanups } from "../support/owner.ts";
+import { temporaryFolder } from "../support/resources.ts";
 import { startWithFixedIds } from "./fixed-ids.ts";
 import { etcdctl } from "./world.ts";
 
@@ -35,8 +35,7 @@ for (const kind of ["etcd-ts", "etcd"] as const) {
     });
 
     test("a saved snapshot is summarized by the real executable", async (context) => {
-      const folder = mkdtempSync(join(tmpdir(), "faultline-snapshot-"));
-      context.after(() => rmSync(folder, { recursive: true, force: true }));
+      const folder = temporaryFolder(context);
       const path = join(folder, "snap.db");
       for (const word of ["s/1", "s/2", "s/3"]) await etcdctl(server.endpoint, ["put", word, "v"]);
       await etcdctl(server.endpoint, ["del", "s/2"]);

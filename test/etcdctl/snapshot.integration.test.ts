@@ -3,18 +3,7 @@ import assert from "node:assert/strict";
 import { execFile, execFileSync, spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
-import {
-  closeSync,
-  lstatSync,
-  mkdtempSync,
-  openSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
-import { tmpdir } from "node:os";
+import { closeSync, lstatSync, openSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, beforeEach, test } from "node:test";
 import { fileURLToPath } from "node:url";
@@ -24,6 +13,7 @@ import { SnapshotResponse } from "../../src/proto/gen/etcdserverpb.ts";
 import { Maintenance } from "../../src/proto/gen/rpc.ts";
 import { type FakeMember, startMember } from "../client/member.ts";
 import { whyUnavailable } from "../support/etcd-server.ts";
+import { temporaryFolder } from "../support/resources.ts";
 import { startWithFixedIds } from "./fixed-ids.ts";
 import { goEtcdctl, NO_GO_ETCDCTL } from "./go-etcdctl.ts";
 import { etcdctl, type Result } from "./world.ts";
@@ -57,7 +47,7 @@ before(async () => {
 });
 after(() => member.close());
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), "faultline-snapshot-"));
+  folder = temporaryFolder();
   path = join(folder, "snap.db");
   blobs = [STORE.subarray(0, 5000), STORE.subarray(5000), SUM];
   streamError = null;

@@ -1,7 +1,5 @@
 /** The memory of a large response is reused while that response is still on its way, and no byte of it changes. */
 import assert from "node:assert/strict";
-import { mkdtempSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { BlockMemory } from "../../src/base/block-memory.ts";
@@ -12,7 +10,7 @@ import type { ByteStream } from "../../src/env/streams.ts";
 import { SILENT } from "../../src/env/trace.ts";
 import { GrpcConnection } from "../../src/grpc/connection.ts";
 import { ManualClock } from "../support/manual-clock.ts";
-import { removeOnExit } from "../support/resources.ts";
+import { temporaryFolder } from "../support/resources.ts";
 import { ECHO } from "./echo.ts";
 import { testServer } from "./test-server.ts";
 
@@ -46,13 +44,12 @@ test("responses arrive intact although their released blocks are overwritten whi
   const server = testServer(t, { trace: SILENT, clock });
   server.unary({ ...ECHO, response: { ...ECHO.response, pieces: piecesOf } }, (request) => request);
   // The kernel buffers less for a Unix socket than one stream's window, so the server's writes must queue.
-  const folder = mkdtempSync(join(tmpdir(), "faultline-"));
+  const folder = temporaryFolder();
   const listener = await nodeStreams.listen({ host: "localhost", port: 0, path: join(folder, "socket") }, (stream) => {
     socket = stream;
     server.accept(stream);
   });
   t.after(() => listener.close());
-  t.after(removeOnExit(folder));
   const connection = new GrpcConnection(nodeStreams.connect(listener.address), { clock });
   t.after(() => connection.close());
 

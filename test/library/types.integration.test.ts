@@ -1,18 +1,17 @@
 /** Compiles one project with every case against the built declarations, and tests the messages about each file. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, readFileSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { parse } from "yaml";
 import { filesUnder } from "../../src/bundle/files.ts";
 import { fileKindsOf } from "../../src/harness/plan/file-kind.ts";
 import { writeDocumentedFiles } from "../docs/files.ts";
+import { temporaryFolder } from "../support/resources.ts";
 import { MISTAKES, PRELUDE, VALID } from "./type-cases.ts";
 
-const project = mkdtempSync(join(tmpdir(), "faultline-types-"));
-after(() => rmSync(project, { recursive: true, force: true }));
+const project = temporaryFolder();
 // Through a link to the package, the compiler could name a type that the package does not export.
 for (const file of ["package.json", ...filesUnder(".", "dist/src").filter((path) => path.endsWith(".d.ts"))])
   cpSync(file, join(project, "node_modules/faultline", file));

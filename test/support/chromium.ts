@@ -1,9 +1,8 @@
 /** A minimal driver for headless Chromium, for tests of the HTML reports. */
 import { type ChildProcess, spawn } from "node:child_process";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { existsSync, rmSync } from "node:fs";
 import type { Readable, Writable } from "node:stream";
+import { temporaryFolder } from "./resources.ts";
 
 /** Returns the path of the Chromium binary, or null if none is installed. */
 export function chromiumPath(): string | null {
@@ -45,7 +44,7 @@ export class Page {
   #onNavigated = (): void => {};
 
   constructor(path: string) {
-    this.#profile = mkdtempSync(join(tmpdir(), "faultline-chromium-"));
+    this.#profile = temporaryFolder();
     const flags = [
       "--headless",
       "--no-sandbox",

@@ -1,7 +1,8 @@
 /** Runs etcd-ts or Go etcd as a child process, with a temporary data directory that is removed after the test. */
+
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
-import { mkdtempSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -10,7 +11,7 @@ import { nodeClock } from "../../src/env/node/clock.ts";
 import { Ports } from "../../src/harness/host/ports.ts";
 import { memberEnvironment } from "../../src/harness/targets/command-line.ts";
 import type { Owner } from "./owner.ts";
-import { killOnExit, removeOnExit } from "./resources.ts";
+import { killOnExit, temporaryFolder } from "./resources.ts";
 
 export type ServerKind = "etcd-ts" | "etcd";
 
@@ -71,11 +72,10 @@ export class ServerProcess {
     this.#options = options;
     this.clientUrl = `${options.secure ? "https" : "http"}://127.0.0.1:${options.clientPort}`;
     this.#metricsUrl = options.metricsPort === undefined ? null : `http://127.0.0.1:${options.metricsPort}`;
-    this.#directory = mkdtempSync(join(options.folder ?? tmpdir(), "faultline-server-"));
-    const remove = removeOnExit(this.#directory);
+    this.#directory = temporaryFolder(undefined, join(options.folder ?? tmpdir(), "faultline-server-"));
     owner.after(async () => {
       await this.kill("SIGKILL");
-      remove();
+      rmSync(this.#directory, { recursive: true, force: true });
     });
   }
 

@@ -3,11 +3,11 @@
  * tests.
  */
 import { type ChildProcess, spawn } from "node:child_process";
-import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import "./no-downloads.ts";
+import { temporaryFolder } from "./resources.ts";
 
 /** Turns a wait for text that never comes into a failure instead of a hang. */
 const STDERR_TIMEOUT_MS = 180_000;
@@ -118,7 +118,7 @@ faults:
 
 /** A temporary folder that holds a plan (default: SMALL_PLAN) and the reports of its runs. */
 export class Workspace {
-  readonly folder: string = mkdtempSync(join(tmpdir(), "faultline-test-"));
+  readonly folder: string = temporaryFolder();
   readonly plan: string = join(this.folder, "small.yaml");
   readonly reports: string = join(this.folder, "reports");
 

@@ -3,15 +3,17 @@
  * `finally` blocks and `after` hooks do not run. SIGKILL cannot be handled and leaves everything behind.
  */
 import type { ChildProcess } from "node:child_process";
-import { rmSync } from "node:fs";
-import { constants } from "node:os";
+import { mkdtempDisposableSync } from "node:fs";
+import { constants, tmpdir } from "node:os";
+import { join } from "node:path";
 import { isRunning, type ProcessIdentity, processStart } from "../../src/harness/host/pid.ts";
+import type { Owner } from "./owner.ts";
 
 const EXIT_TIMEOUT_MS = 5000;
 const EXIT_POLL_MS = 5;
 
 const children = new Set<ChildProcess>();
-const folders = new Set<string>();
+const folders = new DisposableStack();
 
 /** Kills the child when this process exits, if it is still running. */
 export function killOnExit(child: ChildProcess): void {
@@ -21,16 +23,15 @@ export function killOnExit(child: ChildProcess): void {
 }
 
 /**
- * Removes the folder when this process exits, after the children are killed. Returns a function that removes it
- * immediately.
+ * Creates an empty folder, and returns its path. It is removed when `owner` finishes, or else when this process exits,
+ * after the children are killed.
  */
-export function removeOnExit(folder: string): () => void {
+export function temporaryFolder(owner?: Owner, prefix: string = join(tmpdir(), "faultline-test-")): string {
   listen();
-  folders.add(folder);
-  return () => {
-    folders.delete(folder);
-    rmSync(folder, { recursive: true, force: true });
-  };
+  const folder = mkdtempDisposableSync(prefix);
+  folders.use(folder);
+  owner?.after(async () => folder.remove());
+  return folder.path;
 }
 
 let listening = false;
@@ -51,7 +52,7 @@ function cleanUp(): void {
   // Wait for the children to die first, because a running child may still create files.
   for (let waitedMs = 0; running.some(isRunning) && waitedMs < EXIT_TIMEOUT_MS; waitedMs += EXIT_POLL_MS)
     Atomics.wait(clock, 0, 0, EXIT_POLL_MS);
-  for (const folder of folders) rmSync(folder, { recursive: true, force: true });
+  folders.dispose();
 }
 
 /** Returns an empty list if the child failed to spawn or has already exited. */

@@ -1,14 +1,13 @@
 /** Mounts a small tmpfs in a temporary folder, for tests that need a full disk. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { rmSync } from "node:fs";
+import { temporaryFolder } from "./resources.ts";
 
 /** The skip reason for tests that need a small disk, or false if one can be mounted. */
 export const whyNoSmallDisk: string | false = ((): string | false => {
   if (process.platform !== "linux" || process.getuid?.() !== 0) return "only root can mount a small disk";
-  const folder = mkdtempSync(join(tmpdir(), "faultline-mount-"));
+  const folder = temporaryFolder();
   const canMount = spawnSync("mount", ["-t", "tmpfs", "-o", "size=64k", "tmpfs", folder]).status === 0;
   if (canMount) spawnSync("umount", [folder]);
   rmSync(folder, { recursive: true });
@@ -22,7 +21,7 @@ export interface SmallDisk {
 }
 
 export function smallDisk(mebibytes: number): SmallDisk {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-full-"));
+  const folder = temporaryFolder();
   const mount = (options: string): void => {
     const { status, stderr } = spawnSync("mount", ["-t", "tmpfs", "-o", options, "tmpfs", folder], {
       encoding: "utf8",

@@ -9,23 +9,21 @@ import {
   openSync,
   readdirSync,
   readFileSync,
-  rmSync,
   writeFileSync,
   writeSync,
 } from "node:fs";
 import { Socket } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { eventually, freePorts } from "../support/etcd-server.ts";
 import { nightlyTest } from "../support/nightly.ts";
+import { temporaryFolder } from "../support/resources.ts";
 
 const built = (path) => fileURLToPath(new URL(`../../src/${path}.js`, import.meta.url));
 const [FAULTLINE, ETCD, ETCDCTL] = ["main", "etcd/main", "etcdctl/main"].map(built);
-const scratch = mkdtempSync(join(tmpdir(), "faultline-exit-"));
-after(() => rmSync(scratch, { recursive: true, force: true }));
+const scratch = temporaryFolder();
 let paths = 0;
 const newPath = (suffix) => join(scratch, `${paths++}${suffix}`);
 

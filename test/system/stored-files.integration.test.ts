@@ -4,9 +4,8 @@
  */
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
-import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { replaceFile } from "../../src/env/node/replace-file.ts";
 import { shapeTotals } from "../../src/harness/history/account.ts";
@@ -26,9 +25,9 @@ import { mergeFolders } from "../../src/harness/suite/folder/merge-folders.ts";
 import { partitionedRun, S, writeRun } from "../harness/report/partitioned-run.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "../harness/suite/fake-runner.ts";
 import { sized } from "../support/nightly.ts";
+import { temporaryFolder } from "../support/resources.ts";
 
-const root = fs.mkdtempSync(join(tmpdir(), "faultline-stored-"));
-after(() => fs.rmSync(root, { recursive: true }));
+const root = temporaryFolder();
 
 const OUTSIDE = join(root, "outside");
 const PRIVATE = "text that must stay outside";

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
+import { temporaryFolder } from "../support/resources.ts";
 import { conformance } from "./conformance.ts";
 import { startProcess, type Target } from "./servers.ts";
 import { dial, echo, eventually, startServer } from "./support.ts";
@@ -16,8 +16,7 @@ function run(target: Target, ...flags: string[]): { status: number | null; stdou
 }
 
 function configFile(t: TestContext, text: string): string {
-  const folder = mkdtempSync(join(tmpdir(), "toxiproxy-"));
-  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = temporaryFolder(t);
   const file = join(folder, "proxies.json");
   writeFileSync(file, text);
   return file;

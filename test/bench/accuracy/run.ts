@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import type { LatencySummary } from "../../../src/harness/model/samples.ts";
 import { type Faultline, Workspace } from "../../support/faultline.ts";
-import { killOnExit, removeOnExit } from "../../support/resources.ts";
+import { killOnExit } from "../../support/resources.ts";
 import { type Request, VALUE_BYTES } from "../generator/shape.ts";
 
 export interface Load {
@@ -49,7 +49,6 @@ export async function reportedLatency(options: RunOptions): Promise<LatencySumma
     ],
   };
   const workspace = new Workspace(JSON.stringify(plan));
-  removeOnExit(workspace.folder);
   const run = workspace.run("--target", target, "--json");
   killOnExit(run.process);
   await run.waitForStderr(/phase "steady" begins/);

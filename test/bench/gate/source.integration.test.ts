@@ -1,15 +1,15 @@
 /** Tests reach and mutations on a tiny server whose truth is known, with the real compiler, bundler and V8. */
+
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { build } from "esbuild";
 import { positionTable } from "../../../src/bundle/position-table.ts";
 import { positionsFile } from "../../../src/env/node/source-positions.ts";
-import { killOnExit, removeOnExit } from "../../support/resources.ts";
+import { killOnExit, temporaryFolder } from "../../support/resources.ts";
 import { readCoverage } from "./coverage.ts";
 import { sampleBeforeKilling } from "./recorder.ts";
 import { ServerSource } from "./server-source.ts";
@@ -19,8 +19,7 @@ import { mutationsOf, regionsOf } from "./syntax.ts";
 const FILE = "src/etcd/entry.ts";
 
 function serverOf(t: TestContext, text: string): { readonly root: string; readonly source: ServerSource } {
-  const root = realpathSync(mkdtempSync(join(tmpdir(), "faultline-gate-")));
-  t.after(removeOnExit(root));
+  const root = realpathSync(temporaryFolder(t));
   for (const folder of ["src/etcd", "logs"]) mkdirSync(join(root, folder), { recursive: true });
   writeFileSync(join(root, FILE), text);
   writeFileSync(join(root, "tsconfig.json"), JSON.stringify({ compilerOptions: { strict: true, lib: ["es2023"] } }));

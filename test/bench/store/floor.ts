@@ -2,16 +2,16 @@
  * The floor of a request's cost: three Node processes that exchange the messages of Raft and sync its log, with no
  * protocol, state machine or store. What etcd-ts takes beyond that is its own.
  */
+
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { connect, type Socket } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { MEMBER_NODE_OPTIONS } from "../../../src/base/node-options.ts";
 import type { Owner } from "../../support/owner.ts";
-import { killOnExit, removeOnExit } from "../../support/resources.ts";
+import { killOnExit, temporaryFolder } from "../../support/resources.ts";
 import { onMessage, STEP, send } from "./floor-wire.ts";
 import { EVENT_METER } from "./metered-process.ts";
 
@@ -26,12 +26,11 @@ export class Floor {
   /** `owner` ends the processes and removes their files. */
   static async start(owner: Owner): Promise<Floor> {
     const floor = new Floor();
-    const folder = mkdtempSync(join(tmpdir(), "faultline-floor-"));
-    const remove = removeOnExit(folder);
+    const folder = temporaryFolder();
     owner.after(async () => {
       for (const socket of floor.#sockets) socket.destroy();
       for (const child of floor.processes) child.kill("SIGKILL");
-      remove();
+      rmSync(folder, { recursive: true });
     });
     const ports: string[] = [];
     for (const name of ["n1", "n2", "n3"]) ports.push(await floor.#add([join(folder, name), ...ports.slice(0, 1)]));

@@ -1,13 +1,13 @@
 /** The members' CPU time and memory under shipped plans: cold, while V8 still compiles, and once they are warm. */
+
 import { execFile } from "node:child_process";
-import { mkdtempSync, readdirSync, readFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import type { ProcessSample, ServerSamples } from "../../../src/harness/model/server.ts";
 import { allEnded } from "../../../src/harness/run/launch/with-cluster.ts";
-import { removeOnExit } from "../../support/resources.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import type { Measurement, Target } from "./measurements.ts";
 import type { BenchServer } from "./servers.ts";
 
@@ -67,8 +67,7 @@ export async function measurePlans({ ours, theirs, only, windowMs, log }: PlansO
 }
 
 async function runPlan(plan: string, server: BenchServer, durationMs: number): Promise<ServerSamples> {
-  const out = mkdtempSync(join(tmpdir(), "faultline-bench-"));
-  const remove = removeOnExit(out);
+  const out = temporaryFolder();
   // An abort sends SIGTERM, on which faultline stops its members.
   const exiting = new AbortController();
   const stop = (): void => exiting.abort();
@@ -82,7 +81,7 @@ async function runPlan(plan: string, server: BenchServer, durationMs: number): P
     return JSON.parse(readFileSync(join(out, run, "server.json"), "utf8"));
   } finally {
     process.off("exit", stop);
-    remove();
+    rmSync(out, { recursive: true });
   }
 }
 

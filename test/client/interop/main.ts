@@ -5,15 +5,14 @@
  */
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
-import { copyFileSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { Etcd } from "../../../src/client/node.ts";
 import { NEWEST_ETCD } from "../../../src/harness/model/newest-etcd.ts";
 import { eventually, freePorts, isInstalled, ServerProcess } from "../../support/etcd-server.ts";
-import { killOnExit } from "../../support/resources.ts";
+import { killOnExit, temporaryFolder } from "../../support/resources.ts";
 
 const GO_CLIENT = `go.etcd.io/etcd/client/v3@v${NEWEST_ETCD}`;
 
@@ -27,8 +26,7 @@ function buildPeer(folder: string): string {
 const skip = isInstalled("go") ? false : "Go is not installed";
 
 test("the client interoperates with etcd's Go client", { skip, timeout: 900_000 }, async (context) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-interop-"));
-  context.after(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = temporaryFolder(context);
   const program = buildPeer(folder);
   const [clientPort = 0, peerPort = 0] = await freePorts(context, 2);
   const server = new ServerProcess(context, { clientPort, peerPort });

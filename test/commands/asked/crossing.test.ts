@@ -4,10 +4,9 @@
  * is launched or contacted.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { programFor } from "../../../src/commands/program.ts";
 import { prepareCapacity } from "../../../src/harness/bench/capacity/prepare.ts";
 import { prepareComparison } from "../../../src/harness/bench/compare/prepare.ts";
@@ -33,6 +32,7 @@ import { uncheckedWarnings } from "../../../src/harness/run/left-out.ts";
 import { loadPlanFile } from "../../../src/harness/run/plan-file.ts";
 import { loadSuite } from "../../../src/harness/suite/load.ts";
 import { slowTest } from "../../support/effort.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import {
   LAUNCHING_ONLY,
   OF_LOAD,
@@ -44,8 +44,7 @@ import {
   type Request,
 } from "./table.ts";
 
-const FOLDER = mkdtempSync(join(tmpdir(), "faultline-asked-"));
-after(() => rmSync(FOLDER, { recursive: true }));
+const FOLDER = temporaryFolder();
 
 const RUNNING = "endpoints=127.0.0.1:1";
 const PHASES = [

@@ -2,19 +2,19 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, writeFileSync } from "node:fs";
 import { createServer, type RequestListener } from "node:http";
-import { cpus, tmpdir } from "node:os";
+import { cpus } from "node:os";
 import { join } from "node:path";
-import { after, type TestContext, test } from "node:test";
+import { type TestContext, test } from "node:test";
 import type { Prerequisite } from "../../../src/commands/doctor/finding.ts";
 import { fakeAffinityOption, fakeQuotaOption } from "../../support/fake-quota.ts";
 import { FAULTLINE } from "../../support/faultline.ts";
 import { nightlyCases } from "../../support/nightly.ts";
 import { NO_DOWNLOADS } from "../../support/no-downloads.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "faultline-doctor-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = temporaryFolder();
 
 const ABSENT_ENGINE = `unix://${join(folder, "absent.sock")}`;
 

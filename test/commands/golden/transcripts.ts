@@ -3,13 +3,13 @@
  * other tests need not quote it. `npm run program -- commands/golden/transcripts` rewrites them.
  */
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { publishResult } from "../../../src/commands/shared/outputs.ts";
 import { PACKAGE_FOLDER } from "../../../src/harness/host/package.ts";
 import type { ResultDocument } from "../../../src/harness/report/document/result.ts";
 import { faultlineInProcess, printedBy } from "../../support/in-process.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { RESULTS } from "./results.ts";
 import { SCREENS } from "./screens.ts";
 
@@ -45,20 +45,16 @@ export async function transcriptOf(name: string): Promise<string> {
 }
 
 async function published(result: ResultDocument): Promise<string> {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-golden-"));
+  const folder = temporaryFolder();
   const [junit, markdown] = [join(folder, "junit.xml"), join(folder, "summary.md")];
-  try {
-    const { code, stdout } = await printedBy(() => publishResult(result, { junit, markdown }));
-    const json = await printedBy(() => publishResult(result, { json: true }));
-    return [
-      `--- exit code ${code}\n${stdout}`,
-      `--- Markdown\n${readFileSync(markdown, "utf8")}`,
-      `--- JUnit\n${readFileSync(junit, "utf8")}`,
-      `--- JSON\n${outline(json.stdout)}`,
-    ].join("");
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+  const { code, stdout } = await printedBy(() => publishResult(result, { junit, markdown }));
+  const json = await printedBy(() => publishResult(result, { json: true }));
+  return [
+    `--- exit code ${code}\n${stdout}`,
+    `--- Markdown\n${readFileSync(markdown, "utf8")}`,
+    `--- JUnit\n${readFileSync(junit, "utf8")}`,
+    `--- JSON\n${outline(json.stdout)}`,
+  ].join("");
 }
 
 /** A line for each top-level field, with each list cut to its first item: the field names, in a readable size. */

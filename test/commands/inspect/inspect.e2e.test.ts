@@ -1,10 +1,9 @@
 /** `faultline inspect` on intact, live and corrupt data directories. It must not modify them. */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, readFileSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import type { ClusterId, LogIndex, MemberId, Term } from "../../../src/base/ids.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeDisk } from "../../../src/env/node/disk.ts";
@@ -15,17 +14,13 @@ import { encodeConfigData } from "../../../src/etcd/raft/configuration.ts";
 import type { WalBatch } from "../../../src/etcd/wal/record.ts";
 import { InternalRaftRequest, PutRequest } from "../../../src/proto/gen/etcdserverpb.ts";
 import { faultline } from "../../support/faultline.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 const IDENTITY = { cluster: 0xc1n as ClusterId, member: 0xa1n as MemberId };
 const CONFIGURATION: Configuration = { voters: [0xa1n, 0xb2n] as MemberId[], learners: [0xc3n as MemberId] };
 const FIRST = "wal/0000000000000001-0000000000000001.wal";
 const STORE: string = join("member", "snap", "db");
 const SECOND = "wal/0000000000000002-0000000000000005.wal";
-
-const folders: string[] = [];
-after(() => {
-  for (const folder of folders) rmSync(folder, { recursive: true, force: true });
-});
 
 interface Json {
   readonly records: readonly Record<string, unknown>[];
@@ -115,8 +110,7 @@ test("a torn tail is reported but not truncated, and corruption is reported with
 });
 
 test("a path that is not a data directory gives one error line", async () => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-inspect-"));
-  folders.push(folder);
+  const folder = temporaryFolder();
   const empty = await faultline("inspect", folder);
   assert.deepEqual([empty.code, empty.stdout], [64, ""]);
   assert.match(empty.stderr, /^[^\n]* is not a data directory: member\/wal not found\n$/);
@@ -131,8 +125,7 @@ test("a path that is not a data directory gives one error line", async () => {
 
 /** Creates a data directory with two WAL segments, a snapshot and a store, and leaves it open. */
 async function written(): Promise<{ folder: string; storage: Storage }> {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-inspect-"));
-  folders.push(folder);
+  const folder = temporaryFolder();
   const storage = await open(folder);
   const put = InternalRaftRequest.create({
     put: PutRequest.create({ key: Buffer.from("k"), value: Buffer.alloc(100, "v") }),

@@ -1,7 +1,6 @@
 /** The run that report, pack and shrink take if they are given none. */
 import assert from "node:assert/strict";
-import { cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
 import { type TestContext, test } from "node:test";
 import { FINISHED_RUN, latestRun, type WantedRun } from "../../../src/commands/shared/latest-run.ts";
@@ -9,14 +8,14 @@ import { shrinkableRun } from "../../../src/commands/shrink.ts";
 import { thisProcess } from "../../../src/harness/host/owner.ts";
 import { markUnfinished, readUnfinished } from "../../../src/harness/stored/unfinished.ts";
 import { planWith, verdictWith } from "../../harness/reproduce/thresholds.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 const PASSED = "test/harness/stored/8f0eb037/whole";
 const FAILED = "test/harness/stored/released-violation";
 const KILLED = "test/harness/run/killed-run";
 
 function reportsWith(t: TestContext, runs: Readonly<Record<string, string>>): string {
-  const reports = mkdtempSync(join(tmpdir(), "faultline-latest-"));
-  t.after(() => rmSync(reports, { recursive: true }));
+  const reports = temporaryFolder(t);
   for (const [name, fixture] of Object.entries(runs)) cpSync(fixture, join(reports, name), { recursive: true });
   return reports;
 }

@@ -1,8 +1,7 @@
 /** `--open`, with a fake browser. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { pathToFileURL } from "node:url";
@@ -14,12 +13,12 @@ import { eventually } from "../../support/etcd-server.ts";
 import { FakeBrowser } from "../../support/fake-browser.ts";
 import { FAULTLINE } from "../../support/faultline.ts";
 import { faultlineInProcess, printedBy } from "../../support/in-process.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { RESULTS } from "../golden/results.ts";
 import { parsed } from "./parsed.ts";
 
 function setUp(t: TestContext, script?: string) {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-open-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   const browser = new FakeBrowser(folder, script);
   process.env["BROWSER"] = browser.program;
   const report = join(folder, "a #1 $HOME.html");

@@ -1,14 +1,13 @@
 /** The name by which printed commands start faultline. */
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { shellLine } from "../../../src/base/shell-word.ts";
 import { programText } from "../../../src/commands/shared/program-text.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
-const root = mkdtempSync(join(tmpdir(), "faultline-program-"));
-after(() => rmSync(root, { recursive: true }));
+const root = temporaryFolder();
 
 /** Creates a package in `folder` and a link to its program in `bin`. Returns the link. */
 function install(folder: string, bin: string): string {

@@ -1,13 +1,13 @@
 /** `faultline merge` combines the results and report folders of several shards into one suite run. */
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "../../harness/suite/fake-runner.ts";
 import { Faultline, faultline } from "../../support/faultline.ts";
 import { faultlineInProcess } from "../../support/in-process.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 const BROKEN: ScriptedResult = { exitCode: 2, headline: "A read was stale", broken: ["linearizable"] };
 
@@ -21,8 +21,7 @@ async function runShard(t: TestContext, name: string, fate: ScriptedResult, inde
 }
 
 test("the merged suite run has every shard's reports and the most severe exit code", async (t) => {
-  const out = mkdtempSync(join(tmpdir(), "faultline-merged-"));
-  t.after(() => rmSync(out, { recursive: true, force: true }));
+  const out = temporaryFolder(t);
   const [a, b] = [await runShard(t, "own", {}), await runShard(t, "own", BROKEN, 2)];
   const { code, stdout, stderr } = await faultline("merge", a, b, "--out", out, "--json");
   assert.equal(code, 2, stderr);

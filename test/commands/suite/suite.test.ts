@@ -1,10 +1,9 @@
 /** Loading and validating suite files. */
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { CommandError } from "../../../src/commands/shared/exit.ts";
 import { PlanError } from "../../../src/harness/plan/error.ts";
 import { shippedSuites } from "../../../src/harness/plan/shipped.ts";
@@ -13,9 +12,9 @@ import { suiteJsonSchema } from "../../../src/harness/suite/file/schema.ts";
 import { type LoadSuiteOptions, loadSuite } from "../../../src/harness/suite/load.ts";
 import type { Suite } from "../../../src/harness/suite/suite.ts";
 import { slowTest } from "../../support/effort.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "faultline-suites-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = temporaryFolder();
 
 async function errorOf(text: string, options: Partial<LoadSuiteOptions> = {}): Promise<string> {
   const file = join(folder, "own.yaml");

@@ -11,7 +11,6 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
-import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -24,8 +23,9 @@ import { Ports } from "../../../src/harness/host/ports.ts";
 import { eventually, isInstalled, whyUnavailable } from "../../support/etcd-server.ts";
 import { type CommandResult, Faultline, faultline } from "../../support/faultline.ts";
 import { nightlyTest } from "../../support/nightly.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "faultline-up-"));
+const folder = temporaryFolder();
 const started: Faultline[] = [];
 after(async () => {
   // Stop the clusters that failed tests have left running.
@@ -33,7 +33,6 @@ after(async () => {
     process.kill("SIGTERM");
     await ended;
   }
-  rmSync(folder, { recursive: true, force: true });
 });
 
 /** A running `faultline up` process. */

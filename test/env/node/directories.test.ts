@@ -1,13 +1,12 @@
 /** Recursive directory creation. */
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { makeDirectories } from "../../../src/env/node/directories.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "faultline-directories-"));
-after(() => rmSync(folder, { recursive: true }));
+const folder = temporaryFolder();
 
 test("missing parents are created with the given mode, and existing directories are kept", () => {
   const made = makeDirectories(join(folder, "a", "b", "c"), 0o700);

@@ -1,12 +1,12 @@
 /** Rotation, pruning and compression of log files. */
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { RotatingFile, type RotationRules } from "../../../src/env/node/rotating-file.ts";
 import { eventually } from "../../support/etcd-server.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 const RULES: RotationRules = {
   maxBytes: 10,
@@ -21,7 +21,7 @@ function openIn(
   context: TestContext,
   rules: Partial<RotationRules>,
 ): { folder: string; write: (text: string, atMs: number) => void } {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-rotation-"));
+  const folder = temporaryFolder();
   writeFileSync(join(folder, "etcd-notes.log"), "an unrelated file");
   writeFileSync(join(folder, "etcd.log"), "before\n");
   let nowMs = 0;

@@ -1,14 +1,13 @@
 /** Tests the table that translates positions in a bundle to positions in the source. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { encodePositions, positionsFile, sourcePosition } from "../../../src/env/node/source-positions.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 test("a position takes the last mapping before it on its line, whatever the size of the numbers", (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-positions-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   const file = join(folder, "a.bundle.js");
   const sources = Array.from({ length: 200 }, (_, index) => `${index}.ts`);
   const mappings = [

@@ -2,15 +2,15 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { X509Certificate } from "node:crypto";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { existsSync } from "node:fs";
 import net from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import tls from "node:tls";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { type TlsOptions, tlsStreams } from "../../../src/env/node/streams-tls.ts";
 import type { ByteStream, StreamAddress, StreamListener } from "../../../src/env/streams.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { CA, CLIENT, EXPIRED, SERVER, UNTRUSTED } from "../../support/tls.ts";
 
 const ANY = { host: "127.0.0.1", port: 0 };
@@ -299,8 +299,7 @@ describe("a TLS listener", () => {
 
 describe("a Unix socket", () => {
   it("carries plain and TLS streams, and replaces a stale socket file", async (context) => {
-    const folder = mkdtempSync(join(tmpdir(), "faultline-socket-"));
-    context.after(() => rmSync(folder, { recursive: true }));
+    const folder = temporaryFolder(context);
     const address = { host: "", port: 0, path: join(folder, "socket") };
     const script = `require("net").createServer().listen(${JSON.stringify(address.path)}, () => process.kill(process.pid, "SIGKILL"))`;
     spawnSync(process.execPath, ["-e", script]);

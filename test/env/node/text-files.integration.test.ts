@@ -1,16 +1,15 @@
 /** Reading text from files, pipes and gzip. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { TextError } from "../../../src/base/text.ts";
 import { readTextFile } from "../../../src/env/node/text-files.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
-const directory = mkdtempSync(join(tmpdir(), "text-files-"));
-after(() => rmSync(directory, { recursive: true }));
+const directory = temporaryFolder();
 
 function fileOf(content: string | Uint8Array): string {
   const file = join(directory, "file.txt");

@@ -1,18 +1,17 @@
 /** The JSON logger: its format, and its behaviour on write errors. */
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, readFileSync, renameSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import type { RotationRules } from "../../../src/env/node/rotating-file.ts";
 import { nodeTrace } from "../../../src/env/node/trace.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 const SHORT: RotationRules = { maxBytes: 1, maxAgeMs: null, maxBackups: null, isLocalTime: false, isCompressed: false };
 const FULL = "/dev/full";
 
 function folderOf(context: TestContext): string {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-trace-"));
-  context.after(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = temporaryFolder(context);
   return folder;
 }
 

@@ -2,10 +2,9 @@
  * Tests both backends and the write buffer against a reference model: reads agree, and a crash leaves one whole commit.
  */
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import type { LogIndex, MemberId, Term } from "../../../src/base/ids.ts";
 import type { Clock } from "../../../src/env/clock.ts";
 import {
@@ -27,6 +26,7 @@ import { revisionKey } from "../../../src/etcd/mvcc/revision-key.ts";
 import { MemoryDisk } from "../../support/disk.ts";
 import fc from "../../support/fast-check.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { copiedValues } from "./copied-values.ts";
 
 /** The write buffer's default commit interval. */
@@ -51,11 +51,6 @@ interface Opener {
   readonly createLocation: () => { readonly open: (copy: boolean) => Promise<Backend>; readonly copyName: string };
 }
 
-const folders: string[] = [];
-after(() => {
-  for (const folder of folders) rmSync(folder, { recursive: true, force: true });
-});
-
 const OPENERS: readonly Opener[] = [
   {
     name: "memory",
@@ -69,8 +64,7 @@ const OPENERS: readonly Opener[] = [
     name: "LMDB",
     runs: 40,
     createLocation: () => {
-      const folder = mkdtempSync(join(tmpdir(), "faultline-backend-"));
-      folders.push(folder);
+      const folder = temporaryFolder();
       return { open: (copy) => openLmdbBackend(join(folder, copy ? "copy" : "db")), copyName: "copy" };
     },
   },
@@ -433,8 +427,7 @@ test("memory: a file whose first commit is corrupt is rejected", async () => {
 });
 
 test("LMDB: repeated defragmentation shrinks the file after deletes, while reads and writes continue", async () => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-backend-"));
-  folders.push(folder);
+  const folder = temporaryFolder();
   const path = join(folder, "db");
   // A leftover from a process that was killed while defragmenting.
   writeFileSync(`${path}.tmp`, "half a copy");
@@ -478,8 +471,7 @@ test("LMDB: repeated defragmentation shrinks the file after deletes, while reads
 });
 
 test("LMDB: a failed defragmentation leaves the database unchanged", async () => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-backend-"));
-  folders.push(folder);
+  const folder = temporaryFolder();
   const buffer = bufferAbove(await openLmdbBackend(join(folder, "db")), new ManualClock(), 10);
   buffer.put("key", Uint8Array.of(1), Uint8Array.of(2));
   buffer.applied(baseOf(1));
@@ -498,8 +490,7 @@ test("LMDB: a failed defragmentation leaves the database unchanged", async () =>
 });
 
 test("LMDB: a store that is closing for a snapshot refuses to be copied or defragmented, and has not failed", async () => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-backend-"));
-  folders.push(folder);
+  const folder = temporaryFolder();
   const backend = await openLmdbBackend(join(folder, "db"));
   const failures: Error[] = [];
   const buffer = new WriteBuffer({ backend, clock: new ManualClock(), failed: (error) => failures.push(error) });
@@ -518,8 +509,7 @@ test("LMDB: a store that is closing for a snapshot refuses to be copied or defra
 });
 
 test("LMDB: an invalid or truncated file is rejected with its path", async () => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-backend-"));
-  folders.push(folder);
+  const folder = temporaryFolder();
   const path = join(folder, "db");
   const backend = await openLmdbBackend(path);
   for (const index of [1, 2, 3]) {
@@ -555,8 +545,7 @@ for (const valueBytes of [310, 1200])
     fillInOrder(valueBytes));
 
 async function fillInOrder(valueBytes: number): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-backend-"));
-  folders.push(folder);
+  const folder = temporaryFolder();
   const backend = await openLmdbBackend(join(folder, "db"));
   let dataBytes = 0;
   for (let commit = 1; commit <= 3; commit++) {

@@ -5,8 +5,7 @@
  * format-2, as release e8000bac stores them on Apple silicon.
  */
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { open } from "lmdb";
@@ -15,7 +14,7 @@ import type { Change } from "../../../src/etcd/backend/backend.ts";
 import { openLmdbBackend } from "../../../src/etcd/backend/lmdb.ts";
 import { clientOf } from "../../client/member.ts";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
-import { removeOnExit } from "../../support/resources.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { damageAt, flipBit, PAGE_BYTES } from "./damage.ts";
 import { unpackFixture } from "./fixtures.ts";
 
@@ -104,8 +103,7 @@ test("format 1 has no checksums, but a corrupt page is rejected and not migrated
 });
 
 function folderOf(context: TestContext): string {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-formats-"));
-  context.after(removeOnExit(folder));
+  const folder = temporaryFolder(context);
   return folder;
 }
 

@@ -1,7 +1,6 @@
 /** Tests large commits on an LMDB file with an empty free list, as every compacted copy has. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, statSync, truncateSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { open } from "lmdb";
@@ -9,6 +8,7 @@ import type { LogIndex, MemberId, Term } from "../../../src/base/ids.ts";
 import type { Backend, Change } from "../../../src/etcd/backend/backend.ts";
 import { openLmdbBackend } from "../../../src/etcd/backend/lmdb.ts";
 import type { LogBase } from "../../../src/etcd/model.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 /** The number of entries in the test database. Four entries fill a page. */
 const ENTRIES = 4000;
@@ -77,8 +77,7 @@ test("a file may lack trailing pages that were never written, but not pages with
 });
 
 function folderOf(context: TestContext): string {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-free-pages-"));
-  context.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(context);
   return folder;
 }
 

@@ -1,7 +1,6 @@
 /** The LMDB backend detects corruption that leaves the file well-formed, both when it opens the file and afterwards. */
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { crc32c } from "../../../src/base/crc32c.ts";
@@ -10,7 +9,7 @@ import { type Backend, BUCKETS, type Change, DamageError } from "../../../src/et
 import { encodeBase } from "../../../src/etcd/backend/base-codec.ts";
 import { openLmdbBackend } from "../../../src/etcd/backend/lmdb.ts";
 import type { LogBase } from "../../../src/etcd/model.ts";
-import { removeOnExit } from "../../support/resources.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { copiedValues } from "./copied-values.ts";
 import { damageAt, flipBit, PAGE_BYTES } from "./damage.ts";
 
@@ -157,8 +156,7 @@ async function filled(
   context: TestContext,
   pageBytes = PAGE_BYTES,
 ): Promise<{ path: string; backend: Backend; reported: Error[] }> {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-integrity-"));
-  context.after(removeOnExit(folder));
+  const folder = temporaryFolder(context);
   const [path, reported] = [join(folder, "db"), [] as Error[]];
   const backend = await openLmdbBackend(path, { pageBytes, damaged: (error) => reported.push(error) });
   const changes = BUCKETS.flatMap((bucket) => Array.from({ length: RECORDS }, (_, n) => changeOf(bucket, n)));

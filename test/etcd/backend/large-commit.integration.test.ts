@@ -1,8 +1,7 @@
 /** A commit of many records reaches LMDB over many turns, yet as one transaction. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { copyFileSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
@@ -12,6 +11,7 @@ import { WriteBuffer } from "../../../src/etcd/backend/write-buffer.ts";
 import type { LogBase } from "../../../src/etcd/model.ts";
 import { revisionKey } from "../../../src/etcd/mvcc/revision-key.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 const RECORDS = 10_000;
 
@@ -21,8 +21,7 @@ const baseAt = (index: number): LogBase => {
 const valueAt = (sub: number): Buffer => Buffer.alloc(sub % 100 === 0 ? 3000 : 20, String(sub));
 
 test("reads, copies and a crash see all of a large entry or none of it", async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "large-commit-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   const [path, crashed] = [join(folder, "db"), join(folder, "crashed")];
   const backend = await openLmdbBackend(path);
   const buffer = new WriteBuffer({ backend, clock: new ManualClock(), failed: assert.fail });
@@ -62,8 +61,7 @@ test("reads, copies and a crash see all of a large entry or none of it", async (
 });
 
 test("a process that exits during a large commit ends, and leaves the commit before it", async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "large-commit-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   const path = join(folder, "db");
   const program = `
     const { openLmdbBackend } = await import(process.argv[1]);

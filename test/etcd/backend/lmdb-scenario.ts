@@ -3,13 +3,13 @@
  * errors. It receives one scenario per message, and replies with null or an error text.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { LogIndex, MemberId, Term } from "../../../src/base/ids.ts";
 import type { Backend, BackendView, Change } from "../../../src/etcd/backend/backend.ts";
 import { openLmdbBackend } from "../../../src/etcd/backend/lmdb.ts";
 import type { LogBase } from "../../../src/etcd/model.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 /** A run of consecutive keys. `bytes` is the size of each new value; null deletes the keys. */
 export interface KeyRun {
@@ -133,7 +133,7 @@ function baseOf(index: number): LogBase {
 }
 
 process.on("message", (scenario: Scenario) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-scenario-"));
+  const folder = temporaryFolder();
   void runScenario(scenario, folder).then(
     () => end(null),
     (error: unknown) => end(error instanceof Error ? error.message : String(error)),

@@ -1,16 +1,15 @@
 /**
  * Property test of the LMDB backend with generated scenarios. For seed and run count, see test/support/fast-check.ts.
  */
+
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { rmSync } from "node:fs";
 import { type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import fc from "../../support/fast-check.ts";
-import { killOnExit, removeOnExit } from "../../support/resources.ts";
+import { killOnExit, temporaryFolder } from "../../support/resources.ts";
 import type { KeyRun, Scenario, Step } from "./lmdb-scenario.ts";
 
 const KEYS = 3000;
@@ -63,17 +62,16 @@ class ScenarioRunner {
   /** The deadline for shrinking, set at the first failure. After it, every scenario passes without running. */
   #endMs = Number.POSITIVE_INFINITY;
   /** The child's temporary directory. The parent removes it, because a crashed child cannot. */
-  readonly #folder = mkdtempSync(join(tmpdir(), "faultline-scenarios-"));
+  readonly #folder = temporaryFolder();
 
   constructor(context: TestContext) {
-    const remove = removeOnExit(this.#folder);
     context.after(async () => {
       const child = this.#child;
       if (child !== null) {
         child.kill("SIGKILL");
         await once(child, "close");
       }
-      remove();
+      rmSync(this.#folder, { recursive: true });
     });
   }
 

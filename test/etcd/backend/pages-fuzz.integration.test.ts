@@ -3,15 +3,13 @@
  * any file.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { BackendError } from "../../../src/etcd/backend/backend.ts";
 import { readRecords } from "../../../src/etcd/backend/lmdb/pages.ts";
 import { verifyLmdbFile } from "../../../src/etcd/backend/lmdb.ts";
 import fc from "../../support/fast-check.ts";
-import { removeOnExit } from "../../support/resources.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { PAGE_BYTES } from "./damage.ts";
 import { unpackFixture } from "./fixtures.ts";
 
@@ -29,8 +27,7 @@ const edit = fc.record({
 });
 
 test("the parser terminates on any field values, and reads no more than the file's size", async (context) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-pages-"));
-  context.after(removeOnExit(folder));
+  const folder = temporaryFolder(context);
   const path = unpackFixture("format-2", folder);
   const whole = readFileSync(path);
   const outcomes = new Set<string>();

@@ -4,21 +4,17 @@
  * data.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { EtcdClient } from "../../../src/client/client.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
-import { removeOnExit } from "../../support/resources.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { unpackFixture } from "./fixtures.ts";
 
 test("a defragmented data directory that crashed release 0.1.0 opens with all its keys", async (context) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-released-"));
-  context.after(removeOnExit(folder));
+  const folder = temporaryFolder(context);
   unpackFixture("format-1-defragmented", folder);
   const [clientPort = 0] = await freePorts(context, 1);
   const server = new ServerProcess(context, { clientPort, flags: [`--data-dir=${folder}`] });

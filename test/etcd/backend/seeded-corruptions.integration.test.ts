@@ -5,8 +5,7 @@
  *   FAULTLINE_SEED=1x5 node --test dist/test/etcd/backend/seeded-corruptions.integration.test.js
  */
 import assert from "node:assert/strict";
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import type { ClusterId, LogIndex, MemberId, Term } from "../../../src/base/ids.ts";
@@ -20,7 +19,7 @@ import type { Entry, LogBase } from "../../../src/etcd/model.ts";
 import type { WalBatch } from "../../../src/etcd/wal/record.ts";
 import { WalError } from "../../../src/etcd/wal/segment.ts";
 import fc from "../../support/fast-check.ts";
-import { removeOnExit } from "../../support/resources.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { flipBit, PAGE_BYTES } from "./damage.ts";
 
 const [MEMBER, TERM] = [1n as MemberId, 2 as Term];
@@ -211,7 +210,6 @@ function pick<Item>(prng: Prng, items: readonly Item[]): Item {
 }
 
 function folderOf(context: TestContext): string {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-corruptions-"));
-  context.after(removeOnExit(folder));
+  const folder = temporaryFolder(context);
   return folder;
 }

@@ -1,7 +1,6 @@
 /** `TreeCursor` reads what LMDB wrote, across the windows of a growing map, and survives any damage to a page. */
 import assert from "node:assert/strict";
-import { closeSync, mkdtempSync, openSync, readFileSync, writeSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { closeSync, openSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
@@ -10,7 +9,7 @@ import { openDatabase, statsOf } from "../../../src/etcd/backend/lmdb/database.t
 import { FileMap } from "../../../src/etcd/backend/lmdb/file-map.ts";
 import { BASE_KEY, NO_BYTES } from "../../../src/etcd/backend/lmdb/layout.ts";
 import { TreeCursor } from "../../../src/etcd/backend/lmdb/tree-cursor.ts";
-import { removeOnExit } from "../../support/resources.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { PAGE_BYTES } from "./damage.ts";
 
 const BUCKET = 3;
@@ -87,11 +86,10 @@ test("a damaged page yields records or a DamageError, never a crash or another e
 });
 
 function opened(context: TestContext): { readonly file: FileMap; readonly path: string } {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-cursor-"));
-  const remove = removeOnExit(folder);
+  const folder = temporaryFolder();
   const path = join(folder, "db");
   const file = new FileMap(openDatabase(path), path, WINDOW_BYTES);
-  context.after(() => file.close().then(remove));
+  context.after(() => file.close());
   return { file, path };
 }
 

@@ -3,8 +3,7 @@
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import type { LogIndex, MemberId, Term } from "../../../src/base/ids.ts";
@@ -21,15 +20,14 @@ import { type Restored, restore } from "../../../src/etcd/restore/restore.ts";
 import { AlarmMember, AlarmType } from "../../../src/proto/gen/etcdserverpb.ts";
 import { Lease } from "../../../src/proto/gen/leasepb.ts";
 import { KeyValue } from "../../../src/proto/gen/mvccpb.ts";
-import { removeOnExit } from "../../support/resources.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { smallDisk, whyNoSmallDisk } from "../../support/small-disk.ts";
 import { damageAt, flipBit } from "../backend/damage.ts";
 
 type Rows = Readonly<Record<string, readonly (readonly [key: string | Uint8Array, value: string | Uint8Array])[]>>;
 
 function folderOf(context: TestContext): string {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-backup-"));
-  context.after(removeOnExit(folder));
+  const folder = temporaryFolder(context);
   return folder;
 }
 

@@ -3,8 +3,7 @@
  * to k8 (k3, k4 and k5 were then changed or deleted) and a key with a lease, and is compacted at revision 8.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
@@ -12,11 +11,10 @@ import { restore } from "../../../src/etcd/restore/restore.ts";
 import { clientOf } from "../../client/member.ts";
 import { etcdctl } from "../../etcdctl/world.ts";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
-import { removeOnExit } from "../../support/resources.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 test("a snapshot from release 0.1.0 keeps its status and can be restored", async (context) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-released-"));
-  context.after(removeOnExit(folder));
+  const folder = temporaryFolder(context);
   const path = join(folder, "released.snap");
   writeFileSync(path, gunzipSync(readFileSync("test/etcd/backup/released.snap.gz")));
   const { stdout } = await etcdctl("", ["snapshot", "status", path, "-w", "json"]);
@@ -40,8 +38,7 @@ test("a snapshot from release 0.1.0 keeps its status and can be restored", async
 });
 
 test("of two simultaneous restores into one directory, one is refused and the other is whole", async (context) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-released-"));
-  context.after(removeOnExit(folder));
+  const folder = temporaryFolder(context);
   const path = join(folder, "released.snap");
   writeFileSync(path, gunzipSync(readFileSync("test/etcd/backup/released.snap.gz")));
   const into = (name: string): Promise<unknown> =>

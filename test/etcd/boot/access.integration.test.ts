@@ -3,9 +3,8 @@
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import net from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import tls from "node:tls";
@@ -18,6 +17,7 @@ import { SILENT, type TraceFields } from "../../../src/env/trace.ts";
 import { networkOf } from "../../../src/etcd/boot/network.ts";
 import { parseConfig } from "../../../src/etcd/config/config.ts";
 import { eventually } from "../../support/etcd-server.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 type Pair = Pick<Issued, "cert" | "key">;
 type Files = Readonly<Record<string, string | Uint8Array>>;
@@ -57,8 +57,7 @@ function echoes(stream: ByteStream): Promise<boolean> {
  * add a `crl`.
  */
 async function start(context: TestContext, side: "client" | "peer", files: Files = {}, ...flags: readonly string[]) {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-access-"));
-  context.after(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = temporaryFolder(context);
   const write = (changed: Files): void => {
     for (const [name, content] of Object.entries(changed)) writeFileSync(join(folder, name), content);
   };

@@ -1,13 +1,13 @@
 /** Tests self-signed certificate generation and the parsing of revocation lists. */
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
-import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { normalizeSerial } from "../../../src/env/node/peer-certificates.ts";
 import { makeSelfSigned } from "../../../src/env/node/self-signed.ts";
 import { revokedSerials } from "../../../src/etcd/boot/revocations.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { CA, CLIENT, REVOKED_FILE, SERVER } from "../../support/tls.ts";
 
 test("a DER revocation list yields the revoked serial numbers", () => {
@@ -21,8 +21,7 @@ test("a DER revocation list yields the revoked serial numbers", () => {
 });
 
 test("a self-signed certificate lists its hosts, and is generated only once", (context) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-self-signed-"));
-  context.after(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = temporaryFolder(context);
   const [cert, key] = [join(folder, "fixtures", "cert.pem"), join(folder, "fixtures", "key.pem")] as const;
   makeSelfSigned(cert, key, { hosts: ["127.0.0.1", "fd00::12:ff", "localhost"], years: 30 });
   const text = readFileSync(cert, "utf8");

@@ -1,7 +1,6 @@
 /** Tests that Go etcd's data and unfinished restores are not opened, and that the error suggests the right command. */
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { SILENT } from "../../../src/env/trace.ts";
@@ -10,7 +9,7 @@ import { lockDataDirectory } from "../../../src/etcd/boot/data-directory.ts";
 import { EnvironmentError } from "../../../src/etcd/boot/environment.ts";
 import { whyForeignData } from "../../../src/etcd/boot/foreign-data.ts";
 import { type Config, parseConfig } from "../../../src/etcd/config/config.ts";
-import { removeOnExit } from "../../support/resources.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 const CLUSTER = "a=http://127.0.0.1:1,b=http://127.0.0.1:2";
 
@@ -22,8 +21,7 @@ function configOf(dataDir: string): Config {
 }
 
 test("Go etcd's data and an unfinished restore are refused, while our own data and an empty directory are accepted", async (context) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-moving-"));
-  context.after(removeOnExit(folder));
+  const folder = temporaryFolder(context);
   const snap = join(folder, "member", "snap");
   const config = configOf(`${folder}/`);
   assert.equal(await whyForeignData(config), null);

@@ -3,19 +3,16 @@
  * entries.
  */
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readdirSync, renameSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { mkdirSync, readdirSync, renameSync, writeFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
 import { SILENT } from "../../../src/env/trace.ts";
 import { lockDataDirectory } from "../../../src/etcd/boot/data-directory.ts";
 import { hasLog, otherLogDirectory, whyLogIsElsewhere } from "../../../src/etcd/boot/log-directory.ts";
 import { type Config, parseConfig } from "../../../src/etcd/config/config.ts";
-import { removeOnExit } from "../../support/resources.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 function folderOf(context: TestContext): string {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-log-directory-"));
-  context.after(removeOnExit(folder));
+  const folder = temporaryFolder(context);
   return folder;
 }
 

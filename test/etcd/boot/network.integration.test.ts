@@ -1,18 +1,17 @@
 /** Tests a member's TLS network: certificate reloading, auto-TLS and cipher suites. */
 import assert from "node:assert/strict";
-import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { copyFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { SILENT } from "../../../src/env/trace.ts";
 import { EnvironmentError } from "../../../src/etcd/boot/environment.ts";
 import { networkOf } from "../../../src/etcd/boot/network.ts";
 import { parseConfig } from "../../../src/etcd/config/config.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { pemFile } from "../../support/tls.ts";
 
 test("replaced certificate files are reloaded, but only once certificate and key match", async (context) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-certificates-"));
-  context.after(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = temporaryFolder(context);
   const put = (name: string): void => copyFileSync(pemFile(name), join(folder, name.endsWith("-key") ? "key" : "cert"));
   const url = "https://127.0.0.1:1";
   const flags = [`--listen-peer-urls=${url}`, `--peer-trusted-ca-file=${pemFile("ca")}`];
@@ -52,8 +51,7 @@ test("replaced certificate files are reloaded, but only once certificate and key
 });
 
 test("members with auto-TLS accept each other, and log a warning", async (context) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-auto-tls-"));
-  context.after(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = temporaryFolder(context);
   const warnings: string[] = [];
   const trace = { ...SILENT, warn: (message: string) => warnings.push(message) };
   const networks = ["a", "b"].map((name) => {

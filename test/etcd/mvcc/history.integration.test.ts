@@ -4,10 +4,8 @@
  * is etcd's.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import type { LogIndex, MemberId, Revision, Term } from "../../../src/base/ids.ts";
 import type { Backend } from "../../../src/etcd/backend/backend.ts";
 import { openLmdbBackend } from "../../../src/etcd/backend/lmdb.ts";
@@ -21,11 +19,7 @@ import { MemoryDisk } from "../../support/disk.ts";
 import fc from "../../support/fast-check.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { encoded, type ModelChange, nameOf, ReferenceStore } from "../../support/reference-store.ts";
-
-const folders: string[] = [];
-after(() => {
-  for (const folder of folders) rmSync(folder, { recursive: true, force: true });
-});
+import { temporaryFolder } from "../../support/resources.ts";
 
 interface Location {
   open(): Promise<Backend>;
@@ -52,8 +46,7 @@ const BACKENDS: readonly { readonly name: string; readonly runs: number; readonl
     name: "LMDB",
     runs: 25,
     make: () => {
-      const folder = mkdtempSync(join(tmpdir(), "faultline-mvcc-"));
-      folders.push(folder);
+      const folder = temporaryFolder();
       return { open: () => openLmdbBackend(join(folder, "db")), crash: () => false };
     },
   },

@@ -1,7 +1,5 @@
 /** Ranges that reuse the locations of values in the file stay right while commits move and reuse its pages. */
 import assert from "node:assert/strict";
-import { mkdtempSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import type { LogIndex, Revision, Term } from "../../../src/base/ids.ts";
@@ -15,7 +13,7 @@ import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
 import { NEWEST } from "../../../src/etcd/mvcc/view.ts";
 import { RangeResponse } from "../../../src/proto/gen/etcdserverpb.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
-import { removeOnExit } from "../../support/resources.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { damageAt, flipBit } from "../backend/damage.ts";
 
 const ALL = { from: "", to: null };
@@ -104,12 +102,11 @@ test("a value that is damaged after its location was noted is not served", async
 });
 
 async function opened(context: TestContext) {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-locations-"));
-  const remove = removeOnExit(folder);
+  const folder = temporaryFolder();
   const path = join(folder, "db");
   const backend = await openLmdbBackend(path);
   const buffer = new WriteBuffer({ backend, clock: new ManualClock(), failed: assert.ifError });
-  context.after(() => buffer.close().then(remove));
+  context.after(() => buffer.close());
   const store = new MvccStore(buffer);
   const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
   return {

@@ -1,9 +1,7 @@
 /** Restarts a large LMDB-backed store at different stages of compaction, and compares it with a reference model. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, mock, test } from "node:test";
+import { mock, test } from "node:test";
 import type { LogIndex, MemberId, Revision, Term } from "../../../src/base/ids.ts";
 import { Prng } from "../../../src/base/prng.ts";
 import { MemoryBuckets } from "../../../src/etcd/backend/buckets.ts";
@@ -18,6 +16,7 @@ import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
 import { NEWEST } from "../../../src/etcd/mvcc/view.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { type ModelChange, ReferenceStore } from "../../support/reference-store.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 const KEYS = 20_000;
 const CHANGES_A_REVISION = 50;
@@ -26,8 +25,7 @@ const CHANGES_OF_BUSY = 600;
 const SEED = 20;
 const ALL = { from: "", to: null };
 
-const folder: string = mkdtempSync(join(tmpdir(), "faultline-restart-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder: string = temporaryFolder();
 
 function bytes(text: string): Uint8Array {
   return Buffer.from(text, "latin1");

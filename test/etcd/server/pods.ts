@@ -1,14 +1,12 @@
 /** Up to five members with --statefulset in one process, with the test in the role of Kubernetes. */
 import assert from "node:assert/strict";
-import { mkdtempSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { SILENT, type Trace } from "../../../src/env/trace.ts";
 import { parseConfig } from "../../../src/etcd/config/config.ts";
 import { type RunningServer, startServer } from "../../../src/etcd/server/server.ts";
 import { eventually } from "../../support/etcd-server.ts";
-import { removeOnExit } from "../../support/resources.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 export const ORDINALS: readonly number[] = [0, 1, 2, 3, 4];
 export const urlOf = (ordinal: number): string => `http://etcd-${ordinal}.peers.test:2380`;
@@ -17,12 +15,6 @@ interface Listed {
   readonly ID: string;
   readonly name?: string;
   readonly isLearner?: boolean;
-}
-
-export function temporaryFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-pods-"));
-  removeOnExit(folder);
-  return folder;
 }
 
 export class Pods {

@@ -1,4 +1,5 @@
 /** Members with --statefulset, and their view of Kubernetes. Longer scenarios are in test/system/kubernetes. */
+
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
@@ -10,7 +11,8 @@ import { issue } from "../../../src/env/node/pki.ts";
 import { SILENT, type Trace } from "../../../src/env/trace.ts";
 import { lastKnownReplicas, replicasReader } from "../../../src/etcd/server/statefulset/replicas.ts";
 import { freePorts } from "../../support/etcd-server.ts";
-import { Pods, temporaryFolder, urlOf } from "./pods.ts";
+import { temporaryFolder } from "../../support/resources.ts";
+import { Pods, urlOf } from "./pods.ts";
 
 test("new pods create a cluster, and a pod leaves it when it is scaled away but not when it restarts", async (t) => {
   const pods = new Pods(t, await freePorts(t, 10));

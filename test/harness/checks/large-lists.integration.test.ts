@@ -1,9 +1,7 @@
 /** Large lists from the response to the verdict: recorded with shared pairs, stored as differences, and checked. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { noRecords, packLists, unpackLists } from "../../../src/harness/checks/epochs/packed.ts";
 import { MARGINS } from "../../../src/harness/checks/epochs/window.ts";
@@ -18,6 +16,7 @@ import type { HistoryHeader, ListRecord } from "../../../src/harness/model/histo
 import { readTables } from "../../../src/harness/run/evaluate/read-tables.ts";
 import { KeyValue } from "../../../src/proto/gen/mvccpb.ts";
 import { runs } from "../../support/effort.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { writeHistory } from "../history/write-history.ts";
 import { HistoryBuilder } from "./builder.ts";
 import { compare, describe } from "./epochs/equivalence.ts";
@@ -38,8 +37,7 @@ const HEADER: HistoryHeader = {
   watchEventsLost: 0,
 };
 
-const folder = mkdtempSync(join(tmpdir(), "large-lists-"));
-after(() => rmSync(folder, { recursive: true }));
+const folder = temporaryFolder();
 
 /** Changes a response whose key at `at` is the victim. */
 type Fault = (kvs: readonly KeyValue[], at: number) => readonly KeyValue[];

@@ -1,7 +1,6 @@
 /** How a store is identified, and how a stored run keeps that. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
@@ -9,6 +8,7 @@ import { implementationFrom } from "../../../src/harness/cluster/implementation.
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { readRunTables } from "../../../src/harness/run/evaluate/read-tables.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 const VERSION = 'etcd_server_version{server_version="3.7.1"} 1\n';
 const GO_VERSION = 'etcd_server_go_version{server_go_version="go1.26"} 1\n';
@@ -22,8 +22,7 @@ test("a store counts as another only if its metrics or its version show that", (
 });
 
 test("a stored run is identified by its history, or else by its plan's target", async (context) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-"));
-  context.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(context);
   const read = async (kind: string, implementation?: string) => {
     const header = { type: "history", version: 1, initialRevision: 1, implementation };
     writeFileSync(join(folder, "history.jsonl.gz"), gzipSync(`${JSON.stringify(header)}\n`));

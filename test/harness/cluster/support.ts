@@ -1,7 +1,6 @@
 /** Helpers for tests that launch clusters or processes. */
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -10,10 +9,11 @@ import { EtcdClient } from "../../../src/client/client.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import type { Cluster } from "../../../src/harness/cluster/cluster.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 /** Creates a directory that is removed after the test, once `endUsers` has stopped whatever writes to it. */
 export function temporaryDirectory(t: TestContext, endUsers: () => unknown = () => undefined): string {
-  const directory = mkdtempSync(join(tmpdir(), "faultline-"));
+  const directory = temporaryFolder();
   t.after(async () => {
     await endUsers();
     rmSync(directory, { recursive: true, force: true });

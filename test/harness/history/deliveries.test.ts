@@ -1,7 +1,6 @@
 /** `deliveries` records stand for exactly the `event` records that they replace. */
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { test } from "node:test";
@@ -17,7 +16,7 @@ import { readTables } from "../../../src/harness/run/evaluate/read-tables.ts";
 import { openHistory } from "../../../src/harness/stored/reader.ts";
 import { RUN_FILES } from "../../../src/harness/stored/run-files.ts";
 import { slowTest } from "../../support/effort.ts";
-import { removeOnExit } from "../../support/resources.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 const FIXTURE = readFileSync(new URL("../../../../test/harness/history/deliveries.jsonl", import.meta.url), "utf8");
 const NAMES = { members: ["n1", "n2"], clients: [0], watchers: [0, 1], phases: ["load"], keyText: String };
@@ -150,8 +149,7 @@ test("an incident shows a delivery from the middle of a line that follows much l
   const times = { startNs: 20e9 - 2, endNs: 20e9 - 1 };
   const step = { actor: "client 0", member: "n1", ...times, outcome: "ok", request: "", response: "" } as const;
   for (const lines of [[deliveries], [JSON.stringify(late), deliveries]]) {
-    const folder = mkdtempSync(join(tmpdir(), "faultline-test-"));
-    t.after(removeOnExit(folder));
+    const folder = temporaryFolder(t);
     writeFileSync(join(folder, RUN_FILES.history), gzipSync(`${[header, ...lines].join("\n")}\n`));
     const [found] = await readSurroundings(folder, [{ steps: [step], keys: ["0"] }]);
     assert.deepEqual(found?.related.take().items, [recorder.watchEvents.record(1)]);

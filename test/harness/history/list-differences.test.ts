@@ -1,9 +1,8 @@
 /** Lists as differences: they read back as they were, cost what changed, and a damaged line is refused. */
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { noRecords, packLists, unpackLists } from "../../../src/harness/checks/epochs/packed.ts";
 import { ListDecoder, ListEncoder } from "../../../src/harness/history/list-differences.ts";
@@ -13,6 +12,7 @@ import { readTables } from "../../../src/harness/run/evaluate/read-tables.ts";
 import { openHistory } from "../../../src/harness/stored/reader.ts";
 import { slowTest } from "../../support/effort.ts";
 import fc from "../../support/fast-check.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { checkOne } from "../checks/check-one.ts";
 import { writeHistory } from "./write-history.ts";
 
@@ -22,8 +22,7 @@ const FIXTURE = readFileSync(
 );
 const HEADER: HistoryHeader = JSON.parse(FIXTURE.slice(0, FIXTURE.indexOf("\n")));
 
-const folder = mkdtempSync(join(tmpdir(), "list-differences-"));
-after(() => rmSync(folder, { recursive: true }));
+const folder = temporaryFolder();
 const file = join(folder, "history.jsonl.gz");
 
 function listOf(kvs: readonly RecordedKeyValue[], from = "k", endNs = 1): ListRecord {

@@ -1,7 +1,5 @@
 /** The recorder: round trips through the history file, streaming during a run, and limits. */
 import assert from "node:assert/strict";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { HistoryCursor } from "../../../src/harness/history/cursor.ts";
@@ -13,6 +11,7 @@ import { OPERATION_CLASSES } from "../../../src/harness/model/operations.ts";
 import { openHistory } from "../../../src/harness/stored/reader.ts";
 import { slowTest } from "../../support/effort.ts";
 import fc from "../../support/fast-check.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { writeHistory } from "./write-history.ts";
 
 const HEADER = {
@@ -206,12 +205,8 @@ function playOperation(
 }
 
 async function inDirectory(use: (directory: string) => Promise<void>): Promise<void> {
-  const directory = await mkdtemp(join(tmpdir(), "history-"));
-  try {
-    await use(directory);
-  } finally {
-    await rm(directory, { recursive: true });
-  }
+  const directory = temporaryFolder();
+  await use(directory);
 }
 
 slowTest("lines written from the columns equal the JSON of their records, byte for byte", async () => {
@@ -346,14 +341,10 @@ test("lease requests are ordered by response time and round-trip through the fil
     records.map((record) => (record.type === "lease" ? record.startNs : record.type)),
     ["watcher", 2, "operation", 5, 50],
   );
-  const folder = await mkdtemp(join(tmpdir(), "faultline-history-"));
-  try {
-    const file = join(folder, "history.jsonl.gz");
-    await writeHistory(file, HEADER, recorder.records());
-    const read: HistoryRecord[] = [];
-    for await (const record of (await openHistory(file)).records) read.push(record);
-    assert.deepEqual(read, records);
-  } finally {
-    await rm(folder, { recursive: true });
-  }
+  const folder = temporaryFolder();
+  const file = join(folder, "history.jsonl.gz");
+  await writeHistory(file, HEADER, recorder.records());
+  const read: HistoryRecord[] = [];
+  for await (const record of (await openHistory(file)).records) read.push(record);
+  assert.deepEqual(read, records);
 });

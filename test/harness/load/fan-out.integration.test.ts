@@ -1,8 +1,5 @@
 /** One bad delivery to one of many watchers is found: in memory, in the stored file, and in epochs. */
 import assert from "node:assert/strict";
-import { mkdtempSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
@@ -23,7 +20,7 @@ import { WatchResponse } from "../../../src/proto/gen/etcdserverpb.ts";
 import type { Event } from "../../../src/proto/gen/mvccpb.ts";
 import { runs } from "../../support/effort.ts";
 import { faultlineInProcess } from "../../support/in-process.ts";
-import { removeOnExit } from "../../support/resources.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { checkOne } from "../checks/check-one.ts";
 import { TINY_MARGINS } from "../checks/epochs/cases.ts";
 import { asStored, MODEL_OPTIONS } from "../checks/epochs/equivalence.ts";
@@ -91,8 +88,7 @@ function spoilDeliveries(server: TinyServer): void {
 
 async function start(t: TestContext): Promise<Scene> {
   const server = new TinyServer();
-  const folder = mkdtempSync(join(tmpdir(), "faultline-test-"));
-  t.after(removeOnExit(folder));
+  const folder = temporaryFolder(t);
   const originMs = nodeClock.monotonicMs();
   const driver = await LoadDriver.open({
     members: [{ name: "n1", address: await server.listen() }],

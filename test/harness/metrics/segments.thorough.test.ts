@@ -1,7 +1,6 @@
 /** Metrics that are accumulated from segments, and the report of a day. test/bench/week.ts simulates a week. */
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { sum } from "../../../src/base/sum.ts";
@@ -13,6 +12,7 @@ import type { RunEvent } from "../../../src/harness/model/events.ts";
 import { writeInterimReport } from "../../../src/harness/report/run/write.ts";
 import { samplesSettingsOf } from "../../../src/harness/run/evaluate/samples.ts";
 import { writeServer } from "../../../src/harness/stored/run-files.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { partitionedRun, writeRun } from "../report/partitioned-run.ts";
 import { SimulatedSoak } from "./simulated-soak.ts";
 
@@ -112,8 +112,7 @@ test("the faults of a long nemesis share their intervals' names, and a later fau
 });
 
 test("the report of a day with 864 faults and a crash is abridged, and shows the crash and a leak", async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-day-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   const day = new SimulatedSoak("24h");
   const example = partitionedRun([]);
   const facts = { ...example.samples, ...day.facts() };

@@ -3,8 +3,7 @@
  * new key and kind is tested too.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { z } from "zod";
@@ -23,6 +22,7 @@ import { BUILT_IN, hasPluginClients, type Registry } from "../../../src/harness/
 import { loadPlanText } from "../../../src/harness/run/plan-file.ts";
 import { readPlan } from "../../../src/harness/stored/run-files.ts";
 import { slowTest } from "../../support/effort.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 const PLAN = { name: "p", phases: [{ name: "a", open: { ratePerSecond: 1 }, duration: "1s", mix: { put: 1 } }] };
 const unused = (): never => assert.fail("nothing runs");
@@ -70,8 +70,7 @@ test("a plugin's kind replaces each later built-in kind", () => {
 
 for (const name of laterKeys("workload", []).filter((key) => BUILT_IN.workloads.every(({ name }) => name !== key)))
   test(`a plugin's workload may be named ${name}`, async (context) => {
-    const folder = mkdtempSync(join(tmpdir(), "faultline-names-"));
-    context.after(() => rmSync(folder, { recursive: true }));
+    const folder = temporaryFolder(context);
     const workload = { ...KIND, name };
     const check = {
       ...KIND,

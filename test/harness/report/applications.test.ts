@@ -1,7 +1,6 @@
 /** The lanes of applications and of plugins' entries. */
 import { deepEqual, doesNotMatch, match, ok } from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { AppRecord } from "../../../src/harness/apps/model/checks.ts";
@@ -12,6 +11,7 @@ import {
   applicationSituations,
   readEntryLanes,
 } from "../../../src/harness/report/run/applications.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { recorded } from "../apps/checks/scenario.ts";
 import { checkSome } from "../checks/check-one.ts";
 
@@ -62,8 +62,7 @@ test("the section shows what was not tested and which keys were lost, but no rou
 });
 
 test("a plugin's entries get a lane for each name", async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-test-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   const header = {
     type: "history",
     version: 1,

@@ -1,11 +1,10 @@
 /** Tests the CSV files of a run. */
 import assert from "node:assert/strict";
-import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { cpSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { csvText, writeCsv } from "../../../src/harness/report/csv.ts";
 import { readSamples } from "../../../src/harness/stored/run-files.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 test("text is never a formula, wherever a spreadsheet may split it, and numbers stay numbers", () => {
   const cells: readonly (readonly [string | number | null, string])[] = [
@@ -27,8 +26,7 @@ test("text is never a formula, wherever a spreadsheet may split it, and numbers 
 });
 
 test("the series of a run add up to its metrics", (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-csv-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   cpSync("reports/example", folder, { recursive: true });
   const [metrics = [], requests = [], members = []] = writeCsv(folder).map((file) => {
     const [header = [], ...rows] = readFileSync(file, "utf8")

@@ -1,17 +1,16 @@
 /** The example run is up to date with the current checks and report, and keeps its recording. */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { filesUnder } from "../../../src/bundle/files.ts";
 import { RUN_FILES, readVerdict } from "../../../src/harness/stored/run-files.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { unpackedPage } from "./pages.ts";
 import { EXAMPLE, renew } from "./renew-example.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "faultline-example-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = temporaryFolder();
 
 const ADVICE = "if this is intended, run `npm run program -- harness/report/renew-example`";
 const RENEWED_FILES = [RUN_FILES.verdict, RUN_FILES.report];

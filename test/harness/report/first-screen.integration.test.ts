@@ -1,9 +1,8 @@
 /** In Chromium, every kind of page shows its verdict and the picture or table that proves it without scrolling. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { writeDashboard } from "../../../src/harness/report/dashboard/write.ts";
 import { resultPage } from "../../../src/harness/report/document/page.ts";
@@ -13,6 +12,7 @@ import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../../src/harness/store
 import { RESULTS } from "../../commands/golden/results.ts";
 import { VERDICTS } from "../../commands/golden/screens.ts";
 import { chromiumPath, Page } from "../../support/chromium.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { CRASH, documentOf, failed, PASSED, pageIn, resultOf } from "../reproduce/hunt/report/pages.ts";
 import { generatedHistory } from "./dashboard/generated.ts";
 import { fitsItsWindow, NO_BROWSER } from "./in-browser.ts";
@@ -23,8 +23,7 @@ const LAPTOP = { width: 1366, height: 720, dark: false };
 const PHONE = { width: 390, height: 800, dark: true };
 const RUN = withSides(partitionedRun([]));
 
-const folder = mkdtempSync(join(tmpdir(), "faultline-first-screen-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = temporaryFolder();
 
 function runFolder(title: string): Promise<string> {
   return folderOf({ ...RUN, verdict: VERDICTS[title] ?? assert.fail(title) });

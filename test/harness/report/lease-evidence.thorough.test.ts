@@ -1,9 +1,8 @@
 /** The evidence for lost leases: gathering it from a run folder, and showing it in the report and the terminal. */
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { leaseLines } from "../../../src/commands/run/lease-text.ts";
 import { checkLease } from "../../../src/harness/checks/lease.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
@@ -13,6 +12,7 @@ import { leaseSection } from "../../../src/harness/report/run/lease-section.ts";
 import { readMemberLog } from "../../../src/harness/report/run/member-log.ts";
 import { writeReport } from "../../../src/harness/report/run/write.ts";
 import { writeEvents, writePlan, writeSamples, writeVerdict } from "../../../src/harness/stored/run-files.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { writeHistory } from "../history/write-history.ts";
 import { exampleRun, HOSTILE } from "./example.ts";
 
@@ -22,14 +22,8 @@ const STARTED = "2026-11-22T21:00:00.000Z";
 const IDS = ["d50c43734e1d2ac1", "7b02231cf32f807a"] as const;
 const LEASES = 20;
 
-const folders: string[] = [];
-after(() => {
-  for (const folder of folders) rmSync(folder, { recursive: true, force: true });
-});
-
 function temporary(): string {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-leases-"));
-  folders.push(folder);
+  const folder = temporaryFolder();
   return folder;
 }
 

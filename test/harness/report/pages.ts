@@ -1,14 +1,13 @@
 /** Writes reports into temporary folders, and extracts text and plot data from them. */
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdtempSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import type { Plot, PlotData } from "../../../src/harness/report/plot/model.ts";
 import { writeReport } from "../../../src/harness/report/run/write.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { writeRun } from "./partitioned-run.ts";
 
-const root = mkdtempSync(join(tmpdir(), "faultline-report-"));
-process.once("exit", () => rmSync(root, { recursive: true, force: true }));
+const root = temporaryFolder();
 
 type Run = Parameters<typeof writeRun>[1];
 type Logs = Parameters<typeof writeRun>[2];

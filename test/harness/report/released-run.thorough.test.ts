@@ -4,19 +4,17 @@
  */
 
 import assert from "node:assert/strict";
-import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { after, test } from "node:test";
+import { cpSync, readFileSync } from "node:fs";
+import { test } from "node:test";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { writeReport } from "../../../src/harness/report/run/write.ts";
 import { checkRunFolder } from "../../../src/harness/run/layouts.ts";
 import { readVerdict } from "../../../src/harness/stored/run-files.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { legendOf, textOf } from "./pages.ts";
 
 const RELEASED = "test/harness/report/released-run";
-const folder = mkdtempSync(join(tmpdir(), "faultline-released-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = temporaryFolder();
 
 test("a released run's report is rendered from its unmodified files", async () => {
   cpSync(RELEASED, folder, { recursive: true });

@@ -1,7 +1,6 @@
 /** The records around a finding are the same whether their lines are parsed at once or only if they are selected. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { gzipSync } from "node:zlib";
@@ -13,6 +12,7 @@ import {
   readSurroundings,
 } from "../../../src/harness/report/run/incidents/surroundings.ts";
 import { RUN_FILES } from "../../../src/harness/stored/run-files.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 const HEADER = { type: "history", version: 1, run: "run", members: ["n1"], initialRevision: 1, watchers: 1 };
 const KEYS = ["plain", 'with "quotes"', "other"];
@@ -43,8 +43,7 @@ const RECORDS = Array.from({ length: 4000 }, (_, id) => {
 }).flat();
 
 async function selectedAmong(t: TestContext, records: readonly object[]) {
-  const folder = mkdtempSync(join(tmpdir(), "surroundings-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   const lines = [HEADER, ...records].map((record) => `${JSON.stringify(record)}\n`);
   writeFileSync(join(folder, RUN_FILES.history), gzipSync(lines.join("")));
   const operations = [...(await readOperations(folder, new Set([1207, 2400, 2401]))).values()];

@@ -1,17 +1,15 @@
 /** The progress that is shown while a history is checked. */
 import assert from "node:assert/strict";
-import { cpSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { cpSync } from "node:fs";
 import { type TestContext, test } from "node:test";
 import { Progress } from "../../../src/commands/shared/progress.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { checkPath } from "../../../src/harness/run/check-path.ts";
 import { slowTest } from "../../support/effort.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 async function progressOf(t: TestContext, fixture: string): Promise<string> {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-progress-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   cpSync(`test/harness/${fixture}`, folder, { recursive: true });
   const lines = new Set<string>();
   await checkPath(folder, BUILT_IN, false, { onProgress: (text) => lines.add(text) });

@@ -1,9 +1,8 @@
 /** Fitting a plan to a target file: what changes, what makes it pointless, and what stays an error. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { prepareComparison } from "../../../src/harness/bench/compare/prepare.ts";
 import { changesText } from "../../../src/harness/model/fit.ts";
 import { readTarget } from "../../../src/harness/plan/target.ts";
@@ -14,9 +13,9 @@ import { loadFitted } from "../../../src/harness/run/fit/load.ts";
 import { refuseImpossible } from "../../../src/harness/run/launch/possible.ts";
 import { loadPlanFile } from "../../../src/harness/run/plan-file.ts";
 import { slowTest } from "../../support/effort.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
-const FOLDER = mkdtempSync(join(tmpdir(), "faultline-fit-"));
-after(() => rmSync(FOLDER, { recursive: true }));
+const FOLDER = temporaryFolder();
 
 function written(name: string, text: string): string {
   writeFileSync(join(FOLDER, name), text);

@@ -4,10 +4,9 @@
  */
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { HistoryCursor } from "../../../src/harness/history/cursor.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
@@ -15,10 +14,10 @@ import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
 import type { OperationRecord } from "../../../src/harness/model/history.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { checkRunFolder } from "../../../src/harness/run/layouts.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { type Simulated, simulate } from "../checks/simulated.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "faultline-killed-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = temporaryFolder();
 
 const SHAPE = { operations: 200, keys: 4, clients: 6, members: 3, watchers: 3, unknown: 5, serializable: 40 };
 

@@ -1,18 +1,17 @@
 /** Runs the commands on a store that prints sanitizers' reports. */
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { failureName } from "../../../src/harness/model/failure.ts";
 import { failuresIn } from "../../../src/harness/model/outcome.ts";
 import { readEvents, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { launchCluster } from "../../../src/library/cluster.ts";
 import { faultline } from "../../support/faultline.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
-const FOLDER = mkdtempSync(join(tmpdir(), "logged-"));
-after(() => rmSync(FOLDER, { recursive: true }));
+const FOLDER = temporaryFolder();
 
 const LOGS = resolve("test/harness/targets/sanitizer-logs");
 const SERVER = [

@@ -1,19 +1,18 @@
 /** Tests finding and loading plan files, and applying command-line overrides to them. */
 
 import assert from "node:assert/strict";
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import { PlanError } from "../../../src/harness/plan/error.ts";
 import type { PlanScale } from "../../../src/harness/plan/scale.ts";
 import { loadPlanFile } from "../../../src/harness/run/plan-file.ts";
 import { slowTest } from "../../support/effort.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "faultline-plans-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = temporaryFolder();
 const load = async (...given: Parameters<typeof loadPlanFile>): Promise<Plan> => (await loadPlanFile(...given)).plan;
 const NO_OVERRIDES = { target: null, seed: null };
 

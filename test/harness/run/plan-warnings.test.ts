@@ -1,7 +1,6 @@
 /** What a plan's warnings foresee, where they stop, and that their remedies work. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { announce } from "../../../src/commands/shared/announce.ts";
@@ -12,6 +11,7 @@ import { shippedPlans } from "../../../src/harness/plan/shipped.ts";
 import { loadPlanFile, loadPlanText } from "../../../src/harness/run/plan-file.ts";
 import { planWarnings } from "../../../src/harness/run/plan-warnings.ts";
 import { slowTest } from "../../support/effort.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 const PLAN = `
 name: config-store
@@ -37,8 +37,7 @@ test("a percentile with too few samples has three remedies, each of which ends t
     "put.steady.p99 < 50ms is likely to be INCONCLUSIVE, because it needs 1,000 samples and gets about 45: " +
       "run the plan with --duration 232s or --rate 4350, or use put.steady.p50",
   );
-  const folder = mkdtempSync(join(tmpdir(), "faultline-warnings-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   const file = join(folder, "plan.yaml");
   writeFileSync(file, PLAN);
   const validated = async (options: object) => JSON.stringify(await validate(file, { set: [P99], ...options }));

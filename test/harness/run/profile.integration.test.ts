@@ -1,9 +1,6 @@
 /** The profile `kubernetes` on the wire, against a store that rejects everything outside it. */
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
@@ -16,6 +13,7 @@ import type { Phase } from "../../../src/harness/model/plan.ts";
 import type { Profile } from "../../../src/harness/model/store-traits.ts";
 import { check, loadPlan, run } from "../../../src/library/run.ts";
 import { eventually, freePorts, ServerProcess } from "../../support/etcd-server.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { checkSome } from "../checks/check-one.ts";
 import { kubernetesStore } from "./kubernetes-store.ts";
 
@@ -36,8 +34,7 @@ test("the profile kubernetes", async (t) => {
   await server.ready();
   const { address, rejected } = await kubernetesStore(t, { host: "127.0.0.1", port: clientPort });
   const endpoint = `127.0.0.1:${address.port}`;
-  const out = mkdtempSync(join(tmpdir(), "faultline-profile-"));
-  t.after(() => rmSync(out, { recursive: true, force: true }));
+  const out = temporaryFolder(t);
 
   await t.test("an external store passes with its deviation, also when checked again, and is left empty", async () => {
     const lines: string[] = [];

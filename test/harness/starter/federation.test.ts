@@ -1,12 +1,12 @@
 /** Tests `faultline init` on saved scrapes that hold several members. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { MemberRates } from "../../../src/harness/starter/member-rates.ts";
 import { type ObservedLoad, observedLoad } from "../../../src/harness/starter/observed-load.ts";
 import { readScrapes } from "../../../src/harness/starter/sources.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 const IDS = ["a", "b", "c"];
 
@@ -32,15 +32,11 @@ function federated(seconds: number, { ids = IDS, job = "etcd", isDated = false }
 }
 
 async function loadOf(before: string, after: string, intervalMs?: number): Promise<ObservedLoad> {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-scrapes-"));
-  try {
-    writeFileSync(join(folder, "before"), before);
-    writeFileSync(join(folder, "after"), after);
-    const members = await readScrapes(`${join(folder, "before")},${join(folder, "after")}`, intervalMs);
-    return observedLoad(members.map((readings) => new MemberRates(readings)));
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+  const folder = temporaryFolder();
+  writeFileSync(join(folder, "before"), before);
+  writeFileSync(join(folder, "after"), after);
+  const members = await readScrapes(`${join(folder, "before")},${join(folder, "after")}`, intervalMs);
+  return observedLoad(members.map((readings) => new MemberRates(readings)));
 }
 
 test("each member of a federated scrape counts once, and other jobs do not count", async () => {

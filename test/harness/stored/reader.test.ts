@@ -1,15 +1,14 @@
 /** Reading history files: accepted encodings, optional fields, and errors for malformed or truncated input. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import type { HistoryRecord } from "../../../src/harness/model/history.ts";
 import { HistoryError, openHistory } from "../../../src/harness/stored/reader.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
-const directory = mkdtempSync(join(tmpdir(), "history-"));
-after(() => rmSync(directory, { recursive: true }));
+const directory = temporaryFolder();
 const file = join(directory, "h.jsonl");
 
 const HEADER =

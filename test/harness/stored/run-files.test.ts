@@ -1,10 +1,10 @@
 /** Reading the run folders of earlier releases, and damaged ones. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { jsonLines, readEvents, readPlan, readSamples } from "../../../src/harness/stored/run-files.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 const RELEASED = "test/harness/report/released-run";
 
@@ -16,8 +16,7 @@ const FAULTS = [
 ];
 
 test("unnamed faults in an old plan.json get the names that the run's events use", (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "run-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   writeFileSync(join(folder, "plan.json"), JSON.stringify({ ...readPlan(RELEASED), faults: FAULTS }));
   const { faults } = readPlan(folder);
   assert.deepEqual(
@@ -31,8 +30,7 @@ test("unnamed faults in an old plan.json get the names that the run's events use
 });
 
 test("unknown fields are kept, and a wrong one is named in one line", (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "run-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   const file = join(folder, "samples.json");
   const samples = { ...readSamples(RELEASED), later: { field: 1 } };
   writeFileSync(file, JSON.stringify(samples));
@@ -44,8 +42,7 @@ test("unknown fields are kept, and a wrong one is named in one line", (t) => {
 });
 
 test("the events of a JavaScript plugin that logged a number or measured a text can be read", (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "run-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   const events = (text: unknown, value: unknown): readonly object[] => [
     { atNs: 1, kind: "note", text },
     { atNs: 2, kind: "fault-measured", fault: "own", figures: [{ name: "share", value }] },

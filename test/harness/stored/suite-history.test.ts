@@ -1,7 +1,6 @@
 /** The suite history file: appending, and recovery from torn or unknown lines. */
 import assert from "node:assert/strict";
-import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { appendFileSync, mkdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
@@ -14,6 +13,7 @@ import {
   readSuiteHistory,
   SUITE_HISTORY_FILE,
 } from "../../../src/harness/stored/suite-history.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 function suiteRunOf(id: string): SuiteRun {
   return {
@@ -31,8 +31,7 @@ function suiteRunOf(id: string): SuiteRun {
 }
 
 function makeReports(t: TestContext): string {
-  const folder = mkdtempSync(join(tmpdir(), "suite-history-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   return join(folder, "reports");
 }
 

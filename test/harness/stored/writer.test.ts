@@ -1,16 +1,14 @@
 /** The history is streamed to disk, so killing its writer loses only the records that were not flushed yet. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import type { HistoryHeader } from "../../../src/harness/model/history.ts";
 import { HistoryError, openHistory } from "../../../src/harness/stored/reader.ts";
 import { HistoryWriter } from "../../../src/harness/stored/writer.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { HistoryBuilder } from "../checks/builder.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "faultline-writer-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = temporaryFolder();
 
 const HEADER: HistoryHeader = {
   type: "history",

@@ -1,7 +1,6 @@
 /** Runs suites with scripted results instead of real clusters. */
 
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import type { StopSignal } from "../../../src/harness/model/events.ts";
@@ -19,6 +18,7 @@ import type { RunRequest } from "../../../src/harness/suite/run/run-once.ts";
 import { UNSHARDED } from "../../../src/harness/suite/start/shard.ts";
 import type { Suite, SuiteOverrides } from "../../../src/harness/suite/suite.ts";
 import { runSuite } from "../../../src/harness/suite/suite-run.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { findShipped } from "./find.ts";
 
 /** The fields in which a scripted run differs from one that passed. */
@@ -53,7 +53,7 @@ function evidenceImplied({ broken, crashes, missed, exitCode, headline: summary 
 
 /** Runs suites in a temporary reports directory of its own. */
 export class FakeSuiteRunner {
-  readonly reports: string = mkdtempSync(join(tmpdir(), "faultline-suite-runs-"));
+  readonly reports: string = temporaryFolder();
   /** "PLAN on TARGET SEED" for each run so far. */
   readonly ran: string[] = [];
   readonly logged: string[] = [];

@@ -1,9 +1,8 @@
 /** A suite passes only if it has judged everything that the user asked for. In logical time. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, type TestContext, test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { shippedFile } from "../../../src/harness/plan/shipped.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
@@ -11,11 +10,11 @@ import { loadSuite } from "../../../src/harness/suite/load.ts";
 import { mergeShards } from "../../../src/harness/suite/result/merge.ts";
 import { suiteWarnings } from "../../../src/harness/suite/start/warnings.ts";
 import { slowTest } from "../../support/effort.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { fakeSuiteRunner } from "./fake-runner.ts";
 
 const MINUTE_MS = 60_000;
-const FOLDER = mkdtempSync(join(tmpdir(), "faultline-requests-"));
-after(() => rmSync(FOLDER, { recursive: true }));
+const FOLDER = temporaryFolder();
 
 function suiteOf(keys: string, options: object = {}) {
   return loadSuite("-", { registry: BUILT_IN, ...options }, `{ name: own, budget: 10m, mustFail: null, ${keys} }`);

@@ -1,17 +1,14 @@
 /** The ends that a suite prints for `bisect` are ones between which `bisect` finds a line. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { readLaunchedTarget } from "../../../src/harness/plan/target.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { bisectEndsOf } from "../../../src/harness/targets/bisect-ends.ts";
 import { lineageOf } from "../../../src/harness/targets/lineage.ts";
 import { ScratchRepository } from "../../support/git.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
-const root = mkdtempSync(join(tmpdir(), "faultline-ends-"));
-after(() => rmSync(root, { recursive: true, force: true }));
+const root = temporaryFolder();
 const repository = new ScratchRepository(root);
 const [pin, , bad] = ["1", "2", "3", "4"].map((text) => repository.commit(text, { "src/main.go": text }));
 repository.git("tag", "v3.99.0", pin);

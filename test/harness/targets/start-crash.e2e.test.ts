@@ -1,14 +1,13 @@
 /** Runs builds that crash at their start. */
 import { doesNotMatch, equal, match } from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { startCrashIn } from "../../../src/harness/targets/start-crash.ts";
 import { faultline } from "../../support/faultline.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
-const FOLDER = mkdtempSync(join(tmpdir(), "start-crash-"));
-after(() => rmSync(FOLDER, { recursive: true }));
+const FOLDER = temporaryFolder();
 process.env["XDG_CACHE_HOME"] = FOLDER;
 
 function write(name: string, content: string): string {

@@ -1,10 +1,9 @@
 /** Hunts, simulations and suites across a fake Job: merging, evictions, and every way to lose a shard. */
 
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, mkdtempSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, describe, test } from "node:test";
+import { describe, test } from "node:test";
 import { type SimInput, simulateInPods } from "../../../src/commands/sim/parallel.ts";
 import { SimSummary } from "../../../src/commands/sim/summary.ts";
 import { ABOUT_RUN, about, evidenceOf, type Outcome } from "../../../src/harness/model/outcome.ts";
@@ -23,12 +22,12 @@ import { jobsOf } from "../../../src/harness/suite/schedule.ts";
 import { UNSHARDED } from "../../../src/harness/suite/start/shard.ts";
 import { withShards } from "../../../src/harness/worker/fan-out.ts";
 import { seedsOf } from "../../../src/harness/worker/split.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { UNORDERED } from "../reproduce/failures.ts";
 import { suiteOf } from "../suite/fake-runner.ts";
 import { FakeJob, type FakePod } from "./fake-job.ts";
 
-const root = mkdtempSync(join(tmpdir(), "faultline-fan-out-"));
-after(() => rmSync(root, { recursive: true, force: true }));
+const root = temporaryFolder();
 
 const newFolder = (): string => mkdtempSync(join(root, "reports-"));
 const sorted = (numbers: readonly number[]): number[] => numbers.toSorted((a, b) => a - b);

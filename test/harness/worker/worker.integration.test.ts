@@ -1,11 +1,10 @@
 /** The real worker, as a local process in place of a pod, and the user's files that it is given or refused. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { PACKAGE_FOLDER } from "../../../src/harness/host/package.ts";
 import { BUILT_IN as registry } from "../../../src/harness/registry.ts";
@@ -16,10 +15,10 @@ import { UNSHARDED } from "../../../src/harness/suite/start/shard.ts";
 import type { FanOutRuntime } from "../../../src/harness/worker/fan-out.ts";
 import { InputCollector } from "../../../src/harness/worker/inputs.ts";
 import { FAULTLINE } from "../../support/faultline.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { FakeContext } from "../run/series/series-context.ts";
 
-const root = mkdtempSync(join(tmpdir(), "faultline-worker-"));
-after(() => rmSync(root, { recursive: true, force: true }));
+const root = temporaryFolder();
 
 function write(files: Readonly<Record<string, string>>): void {
   for (const [name, text] of Object.entries(files)) {

@@ -1,14 +1,14 @@
 /** The effect of etcd's flags on a running server, for both etcd-ts and Go etcd. */
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import http from "node:http";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, type TestContext, test } from "node:test";
 import type { EtcdClient } from "../../../src/client/client.ts";
 import { clientOf } from "../../client/member.ts";
 import { eventually, freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
 import { nightlyCases } from "../../support/nightly.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 const KEY = new TextEncoder().encode("k");
 
@@ -33,8 +33,7 @@ async function start(
 }
 
 function folderOf(context: TestContext): string {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-flags-"));
-  context.after(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = temporaryFolder(context);
   return folder;
 }
 

@@ -1,12 +1,12 @@
 /** JSON Web Tokens on real servers: streams that start with an unverified token, and tokens exchanged with Go etcd. */
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { JwtTokens } from "../../../src/etcd/auth/jwt/tokens.ts";
 import { freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 const KEY = Buffer.from("k").toString("base64");
 
@@ -19,8 +19,7 @@ type Post = (path: string, requests: readonly object[], token?: string) => Promi
 
 /** Starts a server with authentication enabled. The returned function sends one call through the JSON gateway. */
 async function start(context: TestContext, kind: ServerKind, key: Buffer): Promise<Post> {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-jwt-"));
-  context.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(context);
   writeFileSync(join(folder, "key.pem"), key);
   const [clientPort] = (await freePorts(context, 1)) as [number];
   const flags = ["--bcrypt-cost=4", `--auth-token=jwt,sign-method=RS256,priv-key=${join(folder, "key.pem")}`];

@@ -4,9 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdtempSync, readdirSync, renameSync, statSync } from "node:fs";
+import { cpSync, readdirSync, renameSync, statSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
@@ -15,7 +14,7 @@ import { RequestOp } from "../../../src/proto/gen/etcdserverpb.ts";
 import { clientOf } from "../../client/member.ts";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import { type EtcdRelease, RELEASES, runTool } from "../../support/etcd-tools.ts";
-import { removeOnExit } from "../../support/resources.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 const EVERYTHING = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) } as const;
 const MAIN = fileURLToPath(new URL("../../../src/etcd/main.js", import.meta.url));
@@ -114,8 +113,7 @@ async function save(client: EtcdClient, path: string): Promise<void> {
 }
 
 function folderOf(context: TestContext): string {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-restores-"));
-  context.after(removeOnExit(folder));
+  const folder = temporaryFolder(context);
   return folder;
 }
 

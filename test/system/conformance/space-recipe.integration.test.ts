@@ -5,14 +5,13 @@
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, symlinkSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { symlinkSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { freePorts, isInstalled, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
 import { nightlyCases } from "../../support/nightly.ts";
-import { removeOnExit } from "../../support/resources.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 const QUOTA_BYTES = 4 * 1024 * 1024;
 const ETCDCTL_TS = fileURLToPath(new URL("../../../src/etcdctl/main.js", import.meta.url));
@@ -52,8 +51,7 @@ for (const { client, missing } of CLIENTS)
       });
       server.start();
       await server.ready();
-      const programs = mkdtempSync(join(tmpdir(), "faultline-recipe-"));
-      context.after(removeOnExit(programs));
+      const programs = temporaryFolder(context);
       if (client === "etcdctl-ts") symlinkSync(ETCDCTL_TS, join(programs, "etcdctl"));
       const run = (script: string): { readonly stdout: string; readonly stderr: string } => {
         const env = {

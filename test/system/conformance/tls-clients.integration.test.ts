@@ -3,11 +3,10 @@
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import net from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { EtcdClient } from "../../../src/client/node.ts";
 import { issue } from "../../../src/env/node/pki.ts";
@@ -18,12 +17,12 @@ import { MemberProbe } from "../../../src/harness/cluster/probe.ts";
 import { targetOf } from "../../../src/harness/run/launch/access.ts";
 import { etcdctl } from "../../etcdctl/world.ts";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 const ca = issue("issuing", { by: issue("root CA"), isCa: true });
 const own = issue("member", { by: ca, hosts: ["127.0.0.1"] });
 const tls = { ca: ca.cert, cert: own.cert, key: own.key };
-const folder = mkdtempSync(join(tmpdir(), "faultline-tls-clients-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = temporaryFolder();
 for (const [name, text] of Object.entries({ ...tls, empty: "" })) writeFileSync(join(folder, name), text);
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);

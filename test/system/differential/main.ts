@@ -7,9 +7,6 @@
  * difference between the two stores. With an odd seed, etcd-ts runs with tiny knobs.
  */
 import { randomInt } from "node:crypto";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { withSeriesContext } from "../../../src/commands/shared/series-context.ts";
 import { StatusCode } from "../../../src/grpc/status.ts";
@@ -23,6 +20,7 @@ import { clusterPlanText } from "../../../src/harness/run/managed-cluster.ts";
 import { loadPlanText } from "../../../src/harness/run/plan-file.ts";
 import type { SeriesContext } from "../../../src/harness/run/series/series.ts";
 import "../../support/no-downloads.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 /** etcd-ts follows the newest release, and the differences of older ones are listed only for these. */
 const OLDER_SCENARIOS = ["keys", "snapshots", "limits", "kubernetes"];
@@ -36,7 +34,7 @@ const { values } = parseArgs({
     scenarios: { type: "string" },
   },
 });
-const reportsDir = mkdtempSync(join(tmpdir(), "faultline-differential-"));
+const reportsDir = temporaryFolder();
 
 async function find(name: string, env: object, context: SeriesContext): Promise<Build> {
   const loaded = await loadPlanText(clusterPlanText({ target: name, env }), "differential", ".", { trust: true });
@@ -72,4 +70,4 @@ await withSeriesContext("stopping", async (context) => {
       if (!(await isSame(go, Number(values.seed) + i, context))) process.exitCode = 1;
   };
   await allEnded(values.against.split(",").map(compareWith));
-}).finally(() => rmSync(reportsDir, { recursive: true, force: true }));
+});

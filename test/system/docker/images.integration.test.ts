@@ -1,23 +1,22 @@
 /** The server image's lock file, build context and Dockerfile. Needs no engine. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { builtinModules } from "node:module";
-import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { buffer } from "node:stream/consumers";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { PROGRAMS } from "../../../src/bundle/run.ts";
 import { contextFiles } from "../../../src/harness/runtimes/docker/images/images.ts";
 import { packTar, streamTar } from "../../../src/harness/runtimes/docker/images/tar.ts";
 import fc from "../../support/fast-check.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { wantedLock } from "./server-lock.ts";
 
 const BUILT = join(import.meta.dirname, "..", "..", "..");
 const IMPORT = /(?:^|\n)(?:import|export)\s[^;]*?from\s+["']([^"']+)["']|\bimport\(\s*["']([^"']+)["']\s*\)/g;
 const DOCKERFILE = readFileSync("docker/Dockerfile", "utf8");
-const folder = mkdtempSync(join(tmpdir(), "faultline-images-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = temporaryFolder();
 
 test("the locked versions of the server's image are those of package-lock.json", () => {
   const held = readFileSync("docker/server/npm-shrinkwrap.json", "utf8");

@@ -3,8 +3,7 @@
  * change. Each bad build ends non-zero, with the cause in the first line.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
@@ -14,9 +13,9 @@ import { PUTS, startWithOutputs } from "../../commands/run/with-outputs.ts";
 import { fakeQuotaOption } from "../../support/fake-quota.ts";
 import { type CommandResult, Faultline, faultline, Workspace } from "../../support/faultline.ts";
 import { nightlyTest } from "../../support/nightly.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
-const root = mkdtempSync(join(tmpdir(), "faultline-suite-gate-"));
-after(() => rmSync(root, { recursive: true, force: true }));
+const root = temporaryFolder();
 
 /**
  * A suite that searches for failures. A search starts a run only if 15 s of the budget are left, and then continues

@@ -3,19 +3,17 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { before, type TestContext, test } from "node:test";
 import { loadPlanFile } from "../../../src/harness/run/plan-file.ts";
 import { namespaceMetadata } from "../../../src/harness/runtimes/kubernetes/namespace/ownership.ts";
 import { readEvents, readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { type CommandResult, Faultline, faultline, SMALL_PLAN } from "../../support/faultline.ts";
-import { killOnExit, removeOnExit } from "../../support/resources.ts";
+import { killOnExit, temporaryFolder } from "../../support/resources.ts";
 import { MINIMAL_CONTEXT, POWERLESS_CONTEXT, writeMinimalKubeconfig } from "./account.ts";
 import { image, kubectl, serverImage } from "./kubectl.ts";
 
-const root = mkdtempSync(join(tmpdir(), "faultline-test-"));
-removeOnExit(root);
+const root = temporaryFolder();
 const kubeconfig = join(root, "kubeconfig");
 before(() => writeMinimalKubeconfig(kubeconfig));
 

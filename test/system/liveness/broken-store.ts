@@ -1,8 +1,8 @@
 /** Runs a broken store under the plan that must expose it. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type CommandResult, faultline } from "../../support/faultline.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { AILMENTS, type Ailment } from "./ailments.ts";
 import { type Breakage, SHAPES } from "./breakages.ts";
 
@@ -27,7 +27,7 @@ export function writeBrokenPackage(folder: string, breakage: Breakage | Ailment 
 }
 
 export async function runOnBroken(breakage: Breakage | Ailment, ...flags: readonly string[]): Promise<CommandResult> {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-broken-"));
+  const folder = temporaryFolder();
   try {
     writeBrokenPackage(folder, breakage);
     const plan = planOf(breakage);

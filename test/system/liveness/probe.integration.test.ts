@@ -1,8 +1,6 @@
 /** The recovery probe against a real server on which each shape of request is broken in turn. */
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
 import { parse } from "yaml";
 import { Prng } from "../../../src/base/prng.ts";
@@ -18,6 +16,7 @@ import { toleranceOf } from "../../../src/harness/run/observe/recovery.ts";
 import { AlarmAction, AlarmType } from "../../../src/proto/gen/etcdserverpb.ts";
 import { eventually, freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import { Cleanups } from "../../support/owner.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { BREAKAGES, type Breakage, CONTROL_KEY, SHAPES } from "./breakages.ts";
 import { writeBrokenPackage } from "./broken-store.ts";
 
@@ -27,8 +26,7 @@ let member: RecoveryProbeOptions["members"][number];
 let probes = 0;
 
 before(async () => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-probe-"));
-  owner.after(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = temporaryFolder(owner);
   const [port, peerPort] = await freePorts(owner, 2);
   const server = new ServerProcess(owner, { kind: "etcd-ts", name: "n1", clientPort: port, peerPort });
   server.start([], writeBrokenPackage(folder, null));

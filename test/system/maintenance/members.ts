@@ -2,9 +2,9 @@
  * A cluster of three member processes with persistent data, which can be killed, restarted, replaced and restored. The
  * data directories can be kept after a failure.
  */
+
 import { execFile } from "node:child_process";
-import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
@@ -15,7 +15,7 @@ import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { GrpcError } from "../../../src/grpc/status.ts";
 import { eventually, freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import { Cleanups } from "../../support/owner.ts";
-import { removeOnExit } from "../../support/resources.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { MEMBERS, type Scenario } from "./steps.ts";
 
 const ETCDCTL = fileURLToPath(new URL("../../../src/etcdctl/main.js", import.meta.url));
@@ -30,7 +30,6 @@ export class Members {
   readonly client: EtcdClient;
   readonly folder: string;
   readonly #cleanups: Cleanups;
-  readonly #removeFolder: () => void;
   readonly #ports: readonly number[];
   readonly #flags: readonly string[];
   readonly #servers: ServerProcess[];
@@ -41,7 +40,6 @@ export class Members {
     this.#ports = ports;
     this.folder = folder;
     this.#cleanups = cleanups;
-    this.#removeFolder = removeOnExit(folder);
     const { snapshotCount, catchUpEntries } = scenario;
     const log = [`--snapshot-count=${snapshotCount}`, `--snapshot-catchup-entries=${catchUpEntries}`];
     this.#flags = [...log, `--quota-backend-bytes=${QUOTA_BYTES}`];
@@ -55,7 +53,7 @@ export class Members {
   static async start(scenario: Scenario): Promise<Members> {
     const cleanups = new Cleanups();
     const ports = await freePorts(cleanups, 2 * MEMBERS);
-    const members = new Members(ports, mkdtempSync(join(tmpdir(), "faultline-maintenance-")), cleanups, scenario);
+    const members = new Members(ports, temporaryFolder(), cleanups, scenario);
     for (const server of members.#servers) server.start();
     return members;
   }
@@ -140,7 +138,7 @@ export class Members {
 
   async end(): Promise<void> {
     await this.#stop();
-    this.#removeFolder();
+    rmSync(this.folder, { recursive: true, force: true });
   }
 
   /** Stops the members and keeps their data and logs. Returns the folder that holds them. */

@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { after, before } from "node:test";
+import { before } from "node:test";
 import { writeDocumentedFiles } from "../../docs/files.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 /** Without NODE_TEST_CONTEXT, a nested `node --test` runs its files instead of reporting to this runner. */
 export const USER_ENVIRONMENT = { ...process.env, NODE_TEST_CONTEXT: undefined };
@@ -16,8 +16,7 @@ export const USER_ENVIRONMENT = { ...process.env, NODE_TEST_CONTEXT: undefined }
  * from this repository's packages, because the tier may run where no registry can be reached.
  */
 export function installedProject(...tools: readonly string[]) {
-  const project = mkdtempSync(join(tmpdir(), "faultline-project-"));
-  after(() => rmSync(project, { recursive: true, force: true }));
+  const project = temporaryFolder();
   const exec = (expected: number, command: string, cwd = project): string => {
     const [program = "", ...args] = command.split(" ");
     const options = { cwd, env: USER_ENVIRONMENT, encoding: "utf8", timeout: 300_000 } as const;

@@ -3,23 +3,21 @@
  * ssh and systemctl. Needs Linux, root, `iptables`, and `etcd` on the PATH.
  */
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { eventually } from "../../support/etcd-server.ts";
 import { FAULTLINE } from "../../support/faultline.ts";
-import { removeOnExit } from "../../support/resources.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { type Host, makeHosts } from "../kubeadm/hosts.ts";
 import { assertAllTookEffect, planWith } from "./runs.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "faultline-hosts-"));
+const folder = temporaryFolder();
 const pidFile = (index: number): string => join(folder, `${index}.pid`);
 // Registered first, so that the members are gone before their folder and their hosts.
 process.once("exit", () => {
   for (const file of [1, 2, 3].map(pidFile).filter(existsSync))
     process.kill(Number(readFileSync(file, "utf8")), "SIGKILL");
 });
-removeOnExit(folder);
 const hosts = makeHosts(4);
 const [servers, operator] = [hosts.slice(0, 3), hosts[3] as Host];
 const peers = servers.map(({ address }, i) => `m${i + 1}=http://${address}:2380`).join(",");

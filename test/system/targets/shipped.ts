@@ -2,12 +2,12 @@
  * Injects each kind of fault into each role and link of the shipped target files. Arguments: the targets to run
  * (default: all). Needs root, Go, a C compiler and PostgreSQL's programs.
  */
+
 import assert from "node:assert/strict";
-import { chmodSync, mkdtempSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { chmodSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Faultline } from "../../support/faultline.ts";
-import { removeOnExit } from "../../support/resources.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import { assertAllTookEffect, planWith, type Written } from "./runs.ts";
 
 const member = "n1";
@@ -45,8 +45,7 @@ const wanted = process.argv.slice(2);
 for (const target of wanted.length > 0 ? wanted : Object.keys(FAULTS)) {
   const faults = FAULTS[target];
   assert.ok(faults !== undefined, `${target} is not a shipped target`);
-  const folder = mkdtempSync(join(tmpdir(), "faultline-targets-"));
-  const remove = removeOnExit(folder);
+  const folder = temporaryFolder();
   // PostgreSQL runs as another user.
   chmodSync(folder, 0o755);
   const [plan, reports] = [join(folder, "plan.json"), join(folder, "reports")];
@@ -59,5 +58,5 @@ for (const target of wanted.length > 0 ? wanted : Object.keys(FAULTS)) {
   assert.equal(code, 0, stdout);
   assertAllTookEffect(reports, faults.length);
   console.log(`${target}: ${faults.length} faults took effect, and the run passed`);
-  remove();
+  rmSync(folder, { recursive: true });
 }

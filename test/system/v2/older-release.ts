@@ -4,12 +4,11 @@
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, symlinkSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { symlinkSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../../support/etcd-server.ts";
-import { removeOnExit } from "../../support/resources.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 import type { V2Server } from "./client.ts";
 import { clusterOf } from "./three.ts";
 
@@ -17,8 +16,7 @@ const RELEASE = "2d1094b";
 
 /** Returns the path of the release's server program. */
 function buildRelease(): string {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-release-"));
-  removeOnExit(folder);
+  const folder = temporaryFolder();
   const archive = join(folder, "source.tar");
   execFileSync("git", ["archive", "--output", archive, RELEASE, "package.json", "tsconfig.json", "src"]);
   execFileSync("tar", ["-xf", archive], { cwd: folder });

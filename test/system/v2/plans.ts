@@ -3,17 +3,13 @@
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdtempSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { test } from "node:test";
 import { whyUnavailable } from "../../support/etcd-server.ts";
-import { removeOnExit } from "../../support/resources.ts";
+import { temporaryFolder } from "../../support/resources.ts";
 
 /** Runs a plan with a fresh seed, which the output names. */
 function run(plan: string, target: string): { readonly status: number | null; readonly output: string } {
-  const out = mkdtempSync(join(tmpdir(), "faultline-v2-"));
-  removeOnExit(out);
+  const out = temporaryFolder();
   const args = ["dist/src/main.js", "run", plan, "--target", target, "--out", out];
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });
   return { status, output: stderr + stdout };

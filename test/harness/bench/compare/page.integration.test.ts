@@ -1,22 +1,21 @@
 /** A comparison's report in a browser. */
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { comparisonDocument } from "../../../../src/harness/bench/compare/document.ts";
 import { changeRecord } from "../../../../src/harness/bench/compare/record.ts";
 import { resultPage } from "../../../../src/harness/report/document/page.ts";
 import { pairedStep } from "../../../../src/harness/report/text/paired-steps.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 import { HOSTILE } from "../../report/example.ts";
 import { fitsItsWindow, inBrowser, NO_BROWSER } from "../../report/in-browser.ts";
 import { comparisonOf, comparisonPage, pairsWith } from "./comparisons.ts";
 import { CPU, findingsOf } from "./simulated.ts";
 
 test("Chromium renders the report without errors at a width of 400 pixels", { skip: NO_BROWSER }, async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-comparison-"));
-  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = temporaryFolder(t);
   const page = join(folder, "report.html");
   const findings = findingsOf(pairsWith({ [CPU]: 1.1 }));
   const thresholds = [
@@ -35,8 +34,7 @@ test("Chromium renders the report without errors at a width of 400 pixels", { sk
 test("a large regression fits a phone, and the page's links lead to their sections", {
   skip: NO_BROWSER,
 }, async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-comparison-"));
-  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = temporaryFolder(t);
   const page = join(folder, "report.html");
   const comparison = comparisonOf(findingsOf(pairsWith({ [CPU]: 90 })));
   const changes = comparison.judged.map(changeRecord);

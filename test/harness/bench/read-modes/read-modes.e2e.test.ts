@@ -1,8 +1,7 @@
 /** The read-modes benchmark with fake runs: its plans, budget, outcome, table and report. */
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { answerTables } from "../../../../src/harness/bench/read-modes/answer.ts";
@@ -19,6 +18,7 @@ import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { resultPage } from "../../../../src/harness/report/document/page.ts";
 import type { TextBlock } from "../../../../src/harness/report/document/result.ts";
 import { RunError } from "../../../../src/harness/run/error.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 import { fitsItsWindow, inBrowser, NO_BROWSER } from "../../report/in-browser.ts";
 import { onlyOwnScripts } from "../../report/scripts-of-page.ts";
 import { CONFIG, measured, parsed } from "./fake-runs.ts";
@@ -201,8 +201,7 @@ test("the report escapes user text, and renders even if nothing was measured", a
 test("Chromium renders the report without errors at a width of 400 pixels, and its points have tooltips", {
   skip: NO_BROWSER,
 }, async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-read-modes-"));
-  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = temporaryFolder(t);
   const text = await readModesReport(await measured({ delaysMs: [0, 20] }));
   onlyOwnScripts(text);
   const page = join(folder, "read-modes.html");

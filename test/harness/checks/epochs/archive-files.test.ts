@@ -1,11 +1,11 @@
 /** The archive on disk returns what an epoch may know, and refuses to answer if it is damaged. */
 import { deepEqual, throws } from "node:assert/strict";
-import { appendFileSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { appendFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { type ArchiveEntry, archiveBefore } from "../../../../src/harness/checks/epochs/archive.ts";
 import { ArchiveFiles } from "../../../../src/harness/run/epochs/archive-files.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 
 function entryOf(partition: number, epoch: number): ArchiveEntry {
   const request = { kind: "put", key: "x", value: "a" } as const;
@@ -15,8 +15,7 @@ function entryOf(partition: number, epoch: number): ArchiveEntry {
 }
 
 test("an epoch reads the entries of earlier epochs, all of them or none", (context) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-archive-"));
-  context.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(context);
   const files = new ArchiveFiles(folder);
   files.add([entryOf(7, 0), entryOf(8, 0)]);
   files.add([entryOf(7, 1)]);

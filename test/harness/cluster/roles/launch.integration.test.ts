@@ -1,10 +1,9 @@
 /** Launches target files: two fronts on one etcd-ts with faults on each role and link, and launches that fail. */
 
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { nodeClock } from "../../../../src/env/node/clock.ts";
 import { whyNoData } from "../../../../src/harness/faults/members/data.ts";
@@ -14,10 +13,10 @@ import { ServerMeter } from "../../../../src/harness/run/observe/server-meter.ts
 import { loadPlanText } from "../../../../src/harness/run/plan-file.ts";
 import { holdCluster } from "../../../../src/library/hold.ts";
 import { eventually } from "../../../support/etcd-server.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "faultline-test-"));
+const folder = temporaryFolder();
 const reportsDir = join(folder, "reports");
-after(() => rmSync(folder, { recursive: true }));
 const [SERVER, FRONT] = [
   new URL("../../../../src/etcd/main.js", import.meta.url),
   new URL("./front.js", import.meta.url),

@@ -1,7 +1,5 @@
 /** Tests the fault `clock` on a member of etcd-ts, or of the target in FAULTLINE_TARGET, which `.ci/nightly` sets. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
@@ -15,12 +13,13 @@ import { readLaunchedTarget } from "../../../../src/harness/plan/target.ts";
 import { launchCluster } from "../../../../src/harness/runtimes/process/launch.ts";
 import { TARGET_KINDS } from "../../../../src/harness/targets/catalogue.ts";
 import { findProgram } from "../../../../src/harness/targets/resolve.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 import { begin } from "../support.ts";
 
 const timeout = 90_000;
 /** Longer than a test may take, so only a fast clock can expire it. */
 const TTL_SECONDS = 100;
-const folder = mkdtempSync(join(tmpdir(), "faultline-"));
+const folder = temporaryFolder();
 let cluster: LaunchedCluster;
 let client: EtcdClient;
 
@@ -36,7 +35,6 @@ before(async () => {
 after(async () => {
   client?.close();
   await cluster?.stop();
-  rmSync(folder, { recursive: true, force: true });
 });
 
 test("a lease expires by a fast clock, also after a restart, and not by a wall jump", { timeout }, async (t) => {

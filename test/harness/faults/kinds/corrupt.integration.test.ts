@@ -1,13 +1,13 @@
 /** Tests file corruption and the fault `corrupt`. */
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
 import type { MemberExit } from "../../../../src/harness/cluster/cluster.ts";
 import { type Corruption, DAMAGES } from "../../../../src/harness/cluster/disk-faults.ts";
 import { corruptFile } from "../../../../src/harness/cluster/disks/corrupt-file.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 import { begin, fakeCluster, killable } from "../support.ts";
 
 const WAL = "member/wal/0000000000000002-0000000000000010.wal";
@@ -20,8 +20,7 @@ const CONTENT = Buffer.concat([
 ]);
 
 function dataDir(t: TestContext, files: Readonly<Record<string, Buffer>>): string {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-corrupt-"));
-  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = temporaryFolder(t);
   for (const [path, bytes] of Object.entries(files)) {
     mkdirSync(dirname(join(folder, path)), { recursive: true });
     writeFileSync(join(folder, path), bytes);

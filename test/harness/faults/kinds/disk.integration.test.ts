@@ -1,8 +1,7 @@
 /** Tests full, slow and lossy disks on a real member, which must keep every acknowledged write. */
 
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -12,12 +11,13 @@ import { whyNoDiskFault } from "../../../../src/harness/cluster/disks/process-di
 import { FAULT_KINDS } from "../../../../src/harness/faults/catalogue.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { launchCluster } from "../../../../src/harness/runtimes/process/launch.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 import { buildOf, ETCD_TS_WITH_DISK_HOOKS } from "../../cluster/programs.ts";
 import { clientOf, eventually, LONG_TIMEOUT } from "../../cluster/support.ts";
 import { begin } from "../support.ts";
 
 const timeout = 90_000;
-const folder = mkdtempSync(join(tmpdir(), "faultline-"));
+const folder = temporaryFolder();
 const whyNotFull = whyNoMounts();
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 let cluster: LaunchedCluster;
@@ -39,7 +39,6 @@ after(async () => {
     existsSync(join(folder, "run-1", "data", "n1", "member", "wal")),
     "the data is kept after the disks are unmounted",
   );
-  rmSync(folder, { recursive: true, force: true });
 });
 
 async function serves(): Promise<void> {

@@ -3,8 +3,7 @@
  * runs nightly on Go etcd too.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
@@ -15,11 +14,12 @@ import type { LaunchedCluster, MemberExit } from "../../../../src/harness/cluste
 import { waitUntilServing } from "../../../../src/harness/faults/members/rolling.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { launchCluster } from "../../../../src/harness/runtimes/process/launch.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 import { ETCD_TS_WITH_DISK_HOOKS } from "../../cluster/programs.ts";
 import { begin } from "../support.ts";
 
 const timeout = 90_000;
-const folder = mkdtempSync(join(tmpdir(), "faultline-"));
+const folder = temporaryFolder();
 const exits: MemberExit[] = [];
 let cluster: LaunchedCluster;
 
@@ -40,7 +40,6 @@ before(async () => {
 });
 after(async () => {
   await cluster?.stop();
-  rmSync(folder, { recursive: true, force: true });
 });
 
 /** Injects a failpoint on a follower, and heals it once `sustain` has settled. Resolves with what was observed. */

@@ -1,20 +1,19 @@
 /** Tests the fault `grow`: real members join a single-member cluster and leave it again. */
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, type TestContext, test } from "node:test";
 import type { LaunchedCluster, MemberExit } from "../../../../src/harness/cluster/cluster.ts";
 import { keepDown } from "../../../../src/harness/faults/members/down.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { launchCluster } from "../../../../src/harness/runtimes/process/launch.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 import { ETCD_TS } from "../../cluster/programs.ts";
 import { clientOf, eventually, LONG_TIMEOUT } from "../../cluster/support.ts";
 import { begin } from "../support.ts";
 
 const timeout = 90_000;
-const folder = mkdtempSync(join(tmpdir(), "faultline-"));
+const folder = temporaryFolder();
 const key = Buffer.from("k");
 const unplanned: MemberExit[] = [];
 let cluster: LaunchedCluster;
@@ -28,7 +27,6 @@ before(async () => {
 });
 after(async () => {
   await cluster?.stop();
-  rmSync(folder, { recursive: true, force: true });
 });
 
 const at = (t: TestContext, member: string) =>

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
@@ -11,6 +11,7 @@ import { whyNoDiskFault } from "../../../../src/harness/cluster/disks/process-di
 import { FAULT_KINDS } from "../../../../src/harness/faults/catalogue.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { launchCluster, type ProcessCluster } from "../../../../src/harness/runtimes/process/launch.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 import { ETCD_TS } from "../../cluster/programs.ts";
 import { clientOf, eventually, LONG_TIMEOUT } from "../../cluster/support.ts";
 import { begin } from "../support.ts";
@@ -28,7 +29,7 @@ describe("a power loss", { timeout, skip: whyNoDiskFault(target, "power-loss") ?
   const hasLoopDevice = () => spawnSync("losetup", ["--list"], { encoding: "utf8" }).stdout.includes(runDir);
 
   before(async () => {
-    runDir = mkdtempSync(join(tmpdir(), "faultline it's "));
+    runDir = temporaryFolder(undefined, join(tmpdir(), "faultline it's "));
     const options = { members: 1, target, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false, runDir };
     cluster = await launchCluster({ ...options, disks: { powerLoss: true, megabytes: 48 } });
   });

@@ -1,17 +1,16 @@
 /** A defragmentation counts as interrupted only if it leaves its copy, and the next one gets a verdict. */
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { GrpcError, StatusCode } from "../../../../src/grpc/status.ts";
 import { interruptDefragmentation } from "../../../../src/harness/faults/members/interrupt-defragmentation.ts";
 import { Operator } from "../../../../src/harness/faults/members/operator.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 
 /** The member fails its first defragmentation after each of the first `errors` kills. */
 async function interrupt(t: TestContext, { errors = 0, isKillLate = false, comesBack = true }): Promise<unknown> {
-  const dataDir = mkdtempSync(join(tmpdir(), "faultline-"));
-  t.after(() => rmSync(dataDir, { recursive: true }));
+  const dataDir = temporaryFolder(t);
   mkdirSync(join(dataDir, "member", "snap"), { recursive: true });
   const copy = join(dataDir, "member", "snap", "db.tmp");
   const counts = { kills: 0, failures: 0 };

@@ -1,8 +1,6 @@
 /** Tests the maintenance faults on real members: each does its work, reports a metric, and loses no data. */
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
@@ -14,6 +12,7 @@ import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy
 import { readMetrics } from "../../../../src/harness/host/own-metrics.ts";
 import type { Fault } from "../../../../src/harness/model/plan.ts";
 import { launchCluster } from "../../../../src/harness/runtimes/process/launch.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 import { startServer } from "../../../toxiproxy/support.ts";
 import { ETCD_TS } from "../../cluster/programs.ts";
 import { eventually } from "../../cluster/support.ts";
@@ -21,7 +20,7 @@ import { begin } from "../support.ts";
 
 const timeout = 90_000;
 const KEYS = 150;
-const folder = mkdtempSync(join(tmpdir(), "faultline-"));
+const folder = temporaryFolder();
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 let cluster: LaunchedCluster;
 let client: EtcdClient;
@@ -45,7 +44,6 @@ before(async () => {
 after(async () => {
   client?.close();
   await cluster?.stop();
-  rmSync(folder, { recursive: true, force: true });
 });
 
 const WORK: readonly (readonly [Fault, string])[] = [

@@ -1,9 +1,9 @@
 /** Redirects and blackholes on real sockets, as the kernel's tables show them. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
-import { networkInterfaces, tmpdir } from "node:os";
+import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { TestContext } from "node:test";
@@ -16,6 +16,7 @@ import { loadPlanText } from "../../../../src/harness/run/plan-file.ts";
 import type { ProcessCluster } from "../../../../src/harness/runtimes/process/launch.ts";
 import { holdCluster } from "../../../../src/library/hold.ts";
 import { testInPrivateNetwork } from "../../../support/private-network.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 import { eventually } from "../../cluster/support.ts";
 
 const fileUrl = import.meta.url;
@@ -37,7 +38,7 @@ function chattyRoles(n3 = ""): readonly object[] {
 }
 
 async function launch(t: TestContext, settings: object, faults: readonly object[], roles?: readonly object[]) {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-test-"));
+  const folder = temporaryFolder();
   const file = join(folder, "store.json");
   writeFileSync(file, JSON.stringify({ name: "store", roles }));
   const target = roles === undefined ? "ts" : file;

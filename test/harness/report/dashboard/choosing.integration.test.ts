@@ -1,18 +1,19 @@
 /** Selecting and comparing runs on the trend dashboard, in headless Chromium. */
+
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { writeDashboard } from "../../../../src/harness/report/dashboard/write.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../../../src/harness/stored/suite-history.ts";
 import type { Page } from "../../../support/chromium.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 import { fitsItsWindow, inBrowser, NO_BROWSER, type Window } from "../in-browser.ts";
 import { generatedHistory } from "./generated.ts";
 
 const skip = NO_BROWSER;
-const folder = mkdtempSync(join(tmpdir(), "faultline dashboard-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = temporaryFolder(undefined, join(tmpdir(), "faultline dashboard-"));
 
 const HISTORY = generatedHistory({ length: 40, plans: 4, metrics: 6, seed: 7, failures: 0.01 }).map((suiteRun, i) => ({
   ...suiteRun,

@@ -1,23 +1,22 @@
 /** Following a regression from the dashboard to its reports and back, in headless Chromium. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, readFileSync, rmSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { createServer } from "node:http";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { CARRY_OVER_FILE } from "../../../../src/harness/stored/reports-folder.ts";
 import { chromiumPath, Page } from "../../../support/chromium.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 import { fakeSuiteRunner } from "../../suite/fake-runner.ts";
 import { NO_BROWSER } from "../in-browser.ts";
 import { addPages, quiet, runNights } from "./nights.ts";
 
 /** Copies what a CI job carries over into a subfolder of a new site, and deletes the original. */
 function publish(t: TestContext, reports: string): string {
-  const site = mkdtempSync(join(tmpdir(), "faultline-site-"));
-  t.after(() => rmSync(site, { recursive: true }));
+  const site = temporaryFolder(t);
   for (const path of readFileSync(join(reports, CARRY_OVER_FILE), "utf8").trim().split("\n"))
     cpSync(join(reports, path), join(site, "my store", path));
   rmSync(reports, { recursive: true });

@@ -1,12 +1,12 @@
 /** Runs a suite that tracks one metric for many nights, with a real page for each run. */
-import { cpSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { ABOUT_RUN } from "../../../../src/harness/model/outcome.ts";
 import { writeDashboard } from "../../../../src/harness/report/dashboard/write.ts";
 import { writeRunReport } from "../../../../src/harness/run/report.ts";
 import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
 import type { DecidedSuiteRun } from "../../../../src/harness/suite/result/outcome.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 import { type FakeSuiteRunner, type ScriptedResult, suiteOf } from "../../suite/fake-runner.ts";
 
 /** The p99 latency of puts in milliseconds, or a whole result. */
@@ -46,14 +46,10 @@ export async function runNights(
 
 /** Gives these suite runs real pages in place of the runner's placeholders, and writes the dashboard again. */
 export async function addPages({ reports }: FakeSuiteRunner, suiteRuns: readonly DecidedSuiteRun[]): Promise<void> {
-  const run = mkdtempSync(join(tmpdir(), "faultline-run-"));
-  try {
-    cpSync("test/harness/report/released-run", run, { recursive: true });
-    await writeRunReport(run);
-    for (const { report } of suiteRuns.flatMap(({ runs }) => runs))
-      if (report !== null) cpSync(run, join(reports, report, ".."), { recursive: true });
-  } finally {
-    rmSync(run, { recursive: true });
-  }
+  const run = temporaryFolder();
+  cpSync("test/harness/report/released-run", run, { recursive: true });
+  await writeRunReport(run);
+  for (const { report } of suiteRuns.flatMap(({ runs }) => runs))
+    if (report !== null) cpSync(run, join(reports, report, ".."), { recursive: true });
   writeDashboard(reports, readSuiteHistory);
 }

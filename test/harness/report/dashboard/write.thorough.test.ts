@@ -1,10 +1,9 @@
 /** The trend dashboard, written from generated histories. */
 
 import assert from "node:assert/strict";
-import { appendFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { appendFileSync, cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import type { SuiteEntry, SuiteRun } from "../../../../src/harness/model/suite-run.ts";
 import { issueLinks } from "../../../../src/harness/report/dashboard/links.ts";
 import { writeDashboard } from "../../../../src/harness/report/dashboard/write.ts";
@@ -13,19 +12,14 @@ import { withIssues } from "../../../../src/harness/stored/upgrade/facts.ts";
 import { historyEvidence } from "../../../../src/harness/suite/result/against-history.ts";
 import { decideSuiteRun } from "../../../../src/harness/suite/result/outcome.ts";
 import { nightlyTest } from "../../../support/nightly.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 import { HOSTILE } from "../example.ts";
 import { plotsOf, textOf } from "../pages.ts";
 import { onlyOwnScripts } from "../scripts-of-page.ts";
 import { generatedHistory } from "./generated.ts";
 
-const folders: string[] = [];
-after(() => {
-  for (const folder of folders) rmSync(folder, { recursive: true, force: true });
-});
-
 function reportsWith(suiteRuns: readonly SuiteRun[]): string {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-dashboard-"));
-  folders.push(folder);
+  const folder = temporaryFolder();
   writeFileSync(
     join(folder, SUITE_HISTORY_FILE),
     suiteRuns.map((suiteRun) => `${JSON.stringify(suiteRun)}\n`).join(""),

@@ -1,10 +1,9 @@
 /** The pair report, on the shipped example run and on copies that differ in one respect. */
 
 import assert from "node:assert/strict";
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { profileFolders } from "../../../../src/harness/metrics/profiles.ts";
 import { OPERATION_CLASSES } from "../../../../src/harness/model/operations.ts";
 import { writePair } from "../../../../src/harness/report/pair/write.ts";
@@ -20,6 +19,7 @@ import {
   writeVerdict,
 } from "../../../../src/harness/stored/run-files.ts";
 import { withPath } from "../../../../src/harness/stored/upgrade/facts.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 import { observedPhase } from "../../metrics/difference/observed.ts";
 import { exampleRun, HOSTILE } from "../example.ts";
 import { fitsItsWindow, inBrowser, NO_BROWSER } from "../in-browser.ts";
@@ -33,8 +33,7 @@ const example: ReturnType<typeof exampleRun> = {
   samples: readSamples(EXAMPLE),
   verdict: readVerdict(EXAMPLE),
 };
-const folder = mkdtempSync(join(tmpdir(), "faultline-pair-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = temporaryFolder();
 
 function beside(a: typeof example, b: typeof example): string {
   const folders = Object.entries({ a, b }).map(([name, run]) => {

@@ -1,16 +1,15 @@
 /** The run folders that shrinking keeps. */
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { Failure } from "../../../../src/harness/model/failure.ts";
 import { KeptRuns } from "../../../../src/harness/reproduce/shrink/kept-runs.ts";
 import type { TrialRecord } from "../../../../src/harness/reproduce/trials/trial.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 
 test("the last run with the wanted failure is kept, and the first with each other class of the same rule", (t) => {
-  const parent = mkdtempSync(join(tmpdir(), "kept-runs-"));
-  t.after(() => rmSync(parent, { recursive: true }));
+  const parent = temporaryFolder(t);
   const failureOf = (name: string): Failure => ({ kind: "violation", check: "linearizable", class: name });
   const kept = new KeptRuns(failureOf("stale read"));
   const announced = ["stale read", "lost write", "duplicate write", "lost write", "stale read"].flatMap((name, run) => {
@@ -23,8 +22,7 @@ test("the last run with the wanted failure is kept, and the first with each othe
 });
 
 test("a failed run of each plan outlasts later runs, such as those of undone steps, until the search ends", (t) => {
-  const parent = mkdtempSync(join(tmpdir(), "kept-runs-"));
-  t.after(() => rmSync(parent, { recursive: true }));
+  const parent = temporaryFolder(t);
   const failure: Failure = { kind: "crash", site: "a" };
   const kept = new KeptRuns(failure);
   const runs = [3, 3, 1].map((members, seed) => {

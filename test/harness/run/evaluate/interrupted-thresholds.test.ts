@@ -1,16 +1,14 @@
 /** Tests the thresholds of a run that was interrupted by a signal. */
 
 import assert from "node:assert/strict";
-import { cpSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { after, test } from "node:test";
+import { cpSync } from "node:fs";
+import { test } from "node:test";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { checkRunFolder } from "../../../../src/harness/run/layouts.ts";
 import { readEvents, readPlan, writeEvents, writePlan } from "../../../../src/harness/stored/run-files.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "faultline-test-"));
-after(() => rmSync(folder, { recursive: true }));
+const folder = temporaryFolder();
 
 const THRESHOLDS = [
   "request.run.throughput > 1000000/s",

@@ -1,8 +1,6 @@
 /** Runs against an external cluster with a small quota, and as a user with rights on one prefix. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { rmSync } from "node:fs";
 import { type TestContext, test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
 import { clientOf } from "../../../../src/harness/cluster/client.ts";
@@ -10,6 +8,7 @@ import { run } from "../../../../src/index.ts";
 import { PermissionType } from "../../../../src/proto/gen/authpb.ts";
 import { freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../../support/etcd-server.ts";
 import { nightlyCases } from "../../../support/nightly.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 
 const READS = { name: "steady", open: { ratePerSecond: 100 }, duration: "300ms", mix: { "get-linearizable": 1 } };
 const WRITES = { ...READS, mix: { "get-linearizable": 1, put: 1 } };
@@ -21,7 +20,7 @@ async function startStore(t: TestContext, kind: ServerKind) {
   server.start();
   await server.ready();
   const client = clientOf([server.clientUrl], { prng: new Prng(1) });
-  const out = mkdtempSync(join(tmpdir(), "faultline-external-"));
+  const out = temporaryFolder();
   t.after(() => {
     client.close();
     rmSync(out, { recursive: true });

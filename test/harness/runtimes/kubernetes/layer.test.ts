@@ -1,7 +1,6 @@
 /** Tests the Kubernetes layer's decisions: whose namespace is dead, what a status means, what an archive may do. */
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { refusalError } from "../../../../src/harness/runtimes/kubernetes/api/failures.ts";
@@ -18,10 +17,9 @@ import { packFiles, packFolder, Unpacker } from "../../../../src/harness/runtime
 import { LogPosition } from "../../../../src/harness/runtimes/kubernetes/pods/log.ts";
 import { whyLost, whyPending, whyUnscheduled } from "../../../../src/harness/runtimes/kubernetes/pods/status.ts";
 import { kubernetesSettings } from "../../../../src/harness/runtimes/kubernetes/settings.ts";
-import { removeOnExit } from "../../../support/resources.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 
-const root = mkdtempSync(join(tmpdir(), "faultline-test-"));
-removeOnExit(root);
+const root = temporaryFolder();
 const newFolder = (): string => mkdtempSync(join(root, "folder-"));
 
 const OWN = namespaceMetadata("0123456789ab", { run: "r", machine: "here", pid: 7, start: "s" }, 1_000_000);

@@ -1,12 +1,11 @@
 /** Writes histories to a temporary folder, and checks them through the library. */
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { check, type HistoryFormat, RunError, type Verdict } from "../../../../src/index.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 
-export const folder = mkdtempSync(join(tmpdir(), "import-"));
-process.once("exit", () => rmSync(folder, { recursive: true }));
+export const folder = temporaryFolder();
 
 export function write(name: string, content: string | Uint8Array): string {
   const path = join(folder, name);

@@ -1,8 +1,7 @@
 /** Files of earlier releases, which hold causes only as text, are read with the same typed causes as today's. */
 
 import assert from "node:assert/strict";
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { failureName } from "../../../../src/harness/model/failure.ts";
@@ -16,6 +15,7 @@ import { recordedTrial, type TrialRunner } from "../../../../src/harness/reprodu
 import { readEvents, readSamples, readVerdict } from "../../../../src/harness/stored/run-files.ts";
 import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
 import { JOURNAL_FILE, readJournals } from "../../../../src/harness/suite/folder/journal.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 
 /** The verdict of release e8000bac on the recorded history of etcd issue 15247. */
 const VIOLATION = "test/harness/stored/released-violation";
@@ -23,8 +23,7 @@ const VIOLATION = "test/harness/stored/released-violation";
 const PASSED = "test/harness/report/released-run";
 
 function folderWith(t: TestContext, name: string, ...lines: readonly unknown[]): string {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-stored-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   writeFileSync(join(folder, name), lines.map((line) => JSON.stringify(line)).join("\n"));
   return folder;
 }

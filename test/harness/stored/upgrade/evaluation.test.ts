@@ -1,20 +1,18 @@
 /** Tests `faultline check` on a run folder written by an earlier release. */
 
 import assert from "node:assert/strict";
-import { cpSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { cpSync } from "node:fs";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { checkRunFolder } from "../../../../src/harness/run/layouts.ts";
 import { readPlan, writePlan } from "../../../../src/harness/stored/run-files.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 
 const RELEASED = fileURLToPath(new URL("../../../../../test/harness/run/released-run", import.meta.url));
 
 test("a released run is checked for liveness, and its timeouts no longer meet a latency threshold", async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-test-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   cpSync(RELEASED, folder, { recursive: true });
   const plan = readPlan(folder);
   writePlan(folder, { ...plan, thresholds: [...(plan.thresholds ?? []), "request.steady.p60 < 1s"] });

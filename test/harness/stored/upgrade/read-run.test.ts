@@ -1,7 +1,6 @@
 /** The runs of earlier releases are read in today's form, and gain nothing that they did not measure. */
 import assert from "node:assert/strict";
-import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { sum } from "../../../../src/base/sum.ts";
@@ -13,6 +12,7 @@ import { readVerdict } from "../../../../src/harness/stored/run-files.ts";
 import { withAssumedStalls } from "../../../../src/harness/stored/upgrade/evaluation.ts";
 import { intervalsOf, scopeOf } from "../../../../src/harness/stored/upgrade/intervals.ts";
 import { timelinesOf } from "../../../../src/harness/stored/upgrade/timeline.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 
 const RELEASED = {
   f09421d: "test/harness/report/released-run",
@@ -98,8 +98,7 @@ test("d24d2161: a run with the standard spellings and one wording is read as it 
 });
 
 test("4dbc14c0: the run of a test's cluster keeps the test's failure, its events and its threshold", async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-test-run-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   cpSync("test/harness/stored/4dbc14c0", folder, { recursive: true });
   const stored = readVerdict(folder);
   const { headline, thresholds } = await checkRunFolder(folder, BUILT_IN);

@@ -1,10 +1,9 @@
 /** How a suite stretches the shipped `failover` to a target file's promise, and what it then requires. */
 
 import { deepEqual, doesNotMatch, equal, match, notEqual } from "node:assert/strict";
-import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { copyFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { shippedFile } from "../../../../src/harness/plan/shipped.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { loadPlanFile } from "../../../../src/harness/run/plan-file.ts";
@@ -14,10 +13,10 @@ import { loadSuite } from "../../../../src/harness/suite/load.ts";
 import { expectedMs } from "../../../../src/harness/suite/schedule.ts";
 import { suiteWarnings } from "../../../../src/harness/suite/start/warnings.ts";
 import { slowTest } from "../../../support/effort.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 import { fakeSuiteRunner } from "../fake-runner.ts";
 
-const FOLDER = mkdtempSync(join(tmpdir(), "faultline-failover-"));
-after(() => rmSync(FOLDER, { recursive: true }));
+const FOLDER = temporaryFolder();
 
 function storeOf(name: string, availability: object, earlierRoles: readonly object[] = []): string {
   const file = join(FOLDER, `${name}.yaml`);

@@ -1,17 +1,16 @@
 /** `fitSettings`: which of an entry's settings each build gets. */
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { loadSuite } from "../../../../src/harness/suite/load.ts";
 import { coverageWarnings } from "../../../../src/harness/suite/start/warnings.ts";
 import { argumentsInRelease } from "../../../../src/harness/targets/go-etcd-flags.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 import { fakeSuiteRunner } from "../fake-runner.ts";
 
-const FOLDER = mkdtempSync(join(tmpdir(), "faultline-settings-"));
-after(() => rmSync(FOLDER, { recursive: true }));
+const FOLDER = temporaryFolder();
 
 const CATCH_UP = "flags.snapshot-catchup-entries";
 const SET = `set: { clientTls: true, peerTls: true, flags.corrupt-check-time: 1s, ${CATCH_UP}: 9 }`;

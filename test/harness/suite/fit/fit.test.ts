@@ -1,9 +1,8 @@
 /** Suites on target files that refuse their plans as written, in logical time. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { suiteListing } from "../../../../src/commands/suite/list.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
@@ -12,10 +11,10 @@ import { argumentsOf } from "../../../../src/harness/suite/run/run-arguments.ts"
 import { jobsOf } from "../../../../src/harness/suite/schedule.ts";
 import { suiteWarnings } from "../../../../src/harness/suite/start/warnings.ts";
 import { slowTest } from "../../../support/effort.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 import { fakeSuiteRunner } from "../fake-runner.ts";
 
-const FOLDER = mkdtempSync(join(tmpdir(), "faultline-fit-"));
-after(() => rmSync(FOLDER, { recursive: true }));
+const FOLDER = temporaryFolder();
 
 function suiteOf(keys: string, options: object = {}) {
   const text = `{ name: own, budget: 1h, mustFail: null, targets: [kine], ${keys} }`;

@@ -1,6 +1,5 @@
 /** Nights of a suite with scripted results, on a target in a real repository. */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { terminalText } from "../../../../src/commands/shared/outcome-text.ts";
@@ -11,6 +10,7 @@ import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.t
 import { gitRepositories } from "../../../../src/harness/suite/onset/repositories.ts";
 import { suiteRunResult } from "../../../../src/harness/suite/result/outputs.ts";
 import { ScratchRepository } from "../../../support/git.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 import { type FakeSuiteRunner, fakeSuiteRunner, type Script, type ScriptedResult, suiteOf } from "../fake-runner.ts";
 
 export function failing(failure: Failure): ScriptedResult {
@@ -28,7 +28,7 @@ interface NightOptions {
 }
 
 export class Nights {
-  readonly folder = mkdtempSync(join(tmpdir(), "faultline-onsets-"));
+  readonly folder = temporaryFolder();
   readonly repository = new ScratchRepository(join(this.folder, "store"));
   readonly fake: FakeSuiteRunner;
   target = `ts@git:${this.repository.root}#main`;

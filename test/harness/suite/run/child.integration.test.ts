@@ -1,15 +1,14 @@
 /** A suite's runs are child processes. However one of them ends, the suite gets a result and can continue. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdtempSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import type { StopSignal } from "../../../../src/harness/model/events.ts";
 import { type ChildEnd, runChild } from "../../../../src/harness/suite/run/child.ts";
 import { evidenceOfChild } from "../../../../src/harness/suite/run/run-once.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "faultline-child-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = temporaryFolder();
 
 interface Options {
   readonly onLine?: (line: string, stop: (by: StopSignal) => void) => void;

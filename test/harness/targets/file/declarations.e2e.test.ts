@@ -1,20 +1,19 @@
 /** Runs the commands on stores whose target files declare what they lack and promise. */
 
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { capacityPlan } from "../../../../src/harness/bench/compare/load.ts";
 import { findBuild, runAlone } from "../../../../src/harness/bench/compare/qualify.ts";
 import { loadPlanFile } from "../../../../src/harness/run/plan-file.ts";
 import { faultline } from "../../../support/faultline.ts";
 import { nightlyTest } from "../../../support/nightly.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 import { FakeContext } from "../../run/series/series-context.ts";
 
-const FOLDER = mkdtempSync(join(tmpdir(), "declarations-"));
-after(() => rmSync(FOLDER, { recursive: true }));
+const FOLDER = temporaryFolder();
 const OUT = ["--out", join(FOLDER, "reports")];
 
 const program = (path: string): readonly string[] => [process.execPath, fileURLToPath(new URL(path, import.meta.url))];

@@ -1,9 +1,8 @@
 /** The key `lacks` of a target file: how it is read, and which plans it admits. */
 import { deepEqual, equal, match, throws } from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { ROWS } from "../../../../src/harness/conformance/catalogue.ts";
 import { API_ROWS, namesOfRows } from "../../../../src/harness/model/api-rows.ts";
 import type { Plan } from "../../../../src/harness/model/plan.ts";
@@ -11,9 +10,9 @@ import { withOverrides } from "../../../../src/harness/plan/overrides.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { whyImpossible } from "../../../../src/harness/run/launch/possible.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 
-const FOLDER = mkdtempSync(join(tmpdir(), "lacks-"));
-after(() => rmSync(FOLDER, { recursive: true }));
+const FOLDER = temporaryFolder();
 
 function planOf(lacks: string, more = "", mix = "put: 1"): Plan {
   const target = join(FOLDER, "store.yaml");

@@ -1,10 +1,9 @@
 /** Tests how plans and suites name target files: consent, paths, stored plans, and the faults that a role refuses. */
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import type { FileTarget } from "../../../../src/harness/model/plan.ts";
 import { planText } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
@@ -13,9 +12,9 @@ import { refuseImpossible } from "../../../../src/harness/run/launch/possible.ts
 import { loadPlanText, type PlanFileOptions } from "../../../../src/harness/run/plan-file.ts";
 import { loadSuite } from "../../../../src/harness/suite/load.ts";
 import { descriptionOf } from "../../../../src/harness/targets/file/kind.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "faultline-test-"));
-after(() => rmSync(folder, { recursive: true }));
+const folder = temporaryFolder();
 const STORE = 'name: store\nroles:\n  - { name: store, count: 1, command: [store, "{client}", secret] }\n';
 const file = join(folder, "store.yaml");
 writeFileSync(file, STORE);

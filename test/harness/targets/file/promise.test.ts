@@ -1,9 +1,8 @@
 /** A target file's promise: how it is read, what faults then explain, and what counts as promising less. */
 import { deepEqual, equal, match, throws } from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import type { LaunchedCluster } from "../../../../src/harness/cluster/cluster.ts";
 import { LeaderPoll } from "../../../../src/harness/cluster/leader-poll.ts";
 import { consequenceOn } from "../../../../src/harness/faults/promised.ts";
@@ -15,10 +14,10 @@ import { concessionsOf, mustKeepPromises } from "../../../../src/harness/plan/co
 import { effectiveSettings } from "../../../../src/harness/plan/effective-settings.ts";
 import { Availability } from "../../../../src/harness/policy/availability.ts";
 import { TARGET_FILE } from "../../../../src/harness/targets/file/kind.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 import { between, kindOf, NO_LEADER, S } from "../../checks/liveness/scenario.ts";
 
-const FOLDER = mkdtempSync(join(tmpdir(), "promise-"));
-after(() => rmSync(FOLDER, { recursive: true }));
+const FOLDER = temporaryFolder();
 
 const RAFT = 'ready: leader, command: [s, "{client}", "{peer}", "{peers}", --election-timeout=2000]';
 const FRONT = 'command: [s, "{client}", "{link.helper}"]';

@@ -1,14 +1,14 @@
 /** Tests of the capacity report's content, which must be complete without scripts, and of its layout. */
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { curveOf } from "../../../../../src/harness/bench/capacity/report/curves.ts";
 import { capacityDocument } from "../../../../../src/harness/bench/capacity/report/document.ts";
 import type { Capacity, CapacityResult } from "../../../../../src/harness/model/capacity.ts";
 import { resultPage } from "../../../../../src/harness/report/document/page.ts";
+import { temporaryFolder } from "../../../../support/resources.ts";
 import { inBrowser, NO_BROWSER } from "../../../report/in-browser.ts";
 import { queue, simulate } from "../simulated.ts";
 
@@ -65,8 +65,7 @@ test("a benchmark without a completed step still has a report", async () => {
 });
 
 test("on a narrow screen, no value needs scrolling sideways", { skip: NO_BROWSER }, async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-test-"));
-  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = temporaryFolder(t);
   const varied = { "value-bytes": [64, 1024, 16_384], clients: [1] };
   const result = await simulate((rate) => ({ ...queue(60_000)(rate), busy: 1 }), { varied, budgetMs: 200_000 });
   const file = join(folder, "capacity.html");

@@ -1,7 +1,6 @@
 /** The file of `hunt --findings`. */
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { unavailable } from "../../../../../src/harness/model/failure.ts";
@@ -13,6 +12,7 @@ import {
   writeFindings,
 } from "../../../../../src/harness/reproduce/hunt/feedback/findings.ts";
 import { EMPTY_PLAN } from "../../../../../src/harness/reproduce/hunt/generate/search-space.ts";
+import { temporaryFolder } from "../../../../support/resources.ts";
 import { temporaryDirectory } from "../../../cluster/support.ts";
 import { CRASH, UNORDERED } from "../../failures.ts";
 
@@ -21,8 +21,7 @@ const FORMAT_1 =
   '{"format":1,"runs":1,"ingredients":{"operation update":1},"failures":{"watch (Ordered)//":{"runs":1,"ingredients":{"operation update":1}}}}\n';
 
 test("a missing file has no findings, a written one is continued, and any other is refused", (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-findings-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   const file = join(folder, "new", "findings.json");
   const first = new HuntFeedback(BUILT_IN, readFindings(file));
   first.add(

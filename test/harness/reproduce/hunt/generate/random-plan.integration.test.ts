@@ -1,7 +1,6 @@
 /** Random plans are valid for their target, dense, cover every feature of a plan, and avoid known bugs. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { z } from "zod";
@@ -24,6 +23,7 @@ import { SweepQueue } from "../../../../../src/harness/reproduce/hunt/feedback/s
 import { EMPTY_PLAN } from "../../../../../src/harness/reproduce/hunt/generate/search-space.ts";
 import { refuseImpossible } from "../../../../../src/harness/run/launch/possible.ts";
 import { loadPlanText } from "../../../../../src/harness/run/plan-file.ts";
+import { temporaryFolder } from "../../../../support/resources.ts";
 import { buildOf } from "../../../cluster/programs.ts";
 import { UNORDERED } from "../../failures.ts";
 import { hasFault, plansFor, searchSpaceFor, swarmPlansFor } from "./search-spaces.ts";
@@ -100,8 +100,7 @@ test("each target accepts its plans, which can be repeated without consent", asy
 });
 
 test("plans send nothing that a store lacks, and spare a managed role", (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-test-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   const file = join(folder, "store.yaml");
   const roles = [
     { name: "bucket", managed: true, ready: "tcp", command: ["b", "{client}"] },

@@ -1,6 +1,3 @@
-/** Constructs hunts, and writes their pages into a temporary folder. */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { StopSignal } from "../../../../../src/harness/model/events.ts";
 import type { Failure } from "../../../../../src/harness/model/failure.ts";
@@ -14,9 +11,9 @@ import { huntDocument } from "../../../../../src/harness/reproduce/hunt/report/d
 import { outcomeOfHunt } from "../../../../../src/harness/reproduce/hunt/report/outcome.ts";
 import { HuntPage } from "../../../../../src/harness/reproduce/hunt/report/page.ts";
 import type { DiagnosedRun } from "../../../../../src/harness/reproduce/hunt/triage/groups.ts";
+import { temporaryFolder } from "../../../../support/resources.ts";
 
-export const root = mkdtempSync(join(tmpdir(), "faultline-hunt-page-"));
-process.once("exit", () => rmSync(root, { recursive: true, force: true }));
+export const root = temporaryFolder();
 
 export const PLAN = parsePlan(EMPTY_PLAN, "hunt", () => 1, BUILT_IN);
 export const PASSED: DiagnosedRun = {

@@ -1,8 +1,7 @@
 /** A hunt's groups of diagnosed runs: what they waive, what is new, and whose data is kept. */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { DEADLINE_REASON } from "../../../../../src/harness/model/history.ts";
@@ -14,6 +13,7 @@ import { findingSections } from "../../../../../src/harness/reproduce/hunt/repor
 import { outcomeOfHunt } from "../../../../../src/harness/reproduce/hunt/report/outcome.ts";
 import type { DiagnosedRun } from "../../../../../src/harness/reproduce/hunt/triage/groups.ts";
 import { KeptData } from "../../../../../src/harness/reproduce/hunt/triage/kept-data.ts";
+import { temporaryFolder } from "../../../../support/resources.ts";
 import { unrecovered } from "../../../diagnosis/checked.ts";
 import { crash, diagnosedRun, event, found, logLine, pause, put, step } from "../../../diagnosis/runs.ts";
 
@@ -130,8 +130,7 @@ test("a group keeps the folders of three runs, and of the first with each furthe
 });
 
 test("members' data is kept once for each unknown cause, while it fits", (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "kept-data-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   const data = new KeptData(250_000);
   const crashes = ["first", "second"].map((reason) => diagnosedRun([crash(1, reason)]));
   const kept = [KNOWN, UNKNOWN, UNKNOWN, ...crashes].map((run) => {
