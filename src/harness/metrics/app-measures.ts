@@ -8,6 +8,7 @@ import type { Measure } from "./measure.ts";
 import { rankOf, samplesNeeded } from "./percentiles.ts";
 import { shareOf } from "./readings.ts";
 import type { Scope } from "./scopes.ts";
+import { callFailuresFirst, callOutagesFirst, viewLagPeriods } from "./worst-periods.ts";
 
 /** No other subject has these measures, because an application may be named like one, such as `request` or `put`. */
 export type AppMeasureName =
@@ -42,14 +43,17 @@ const OF_CALLS = {
   whyIncomplete: (scope: Scope) => unseenText(scope) ?? silenceText(scope),
   whyUnknown: hiddenText,
   revision: 2,
+  worstPeriods: callFailuresFirst,
+  chart: "calls",
 } as const;
 const NO_CALL = "no call of the application ended in a success or an error";
-const LONGEST = { unit: "ns", aggregation: "maximum", overRuns: "worst" } as const;
+const LONGEST = { unit: "ns", aggregation: "maximum", overRuns: "worst", isWait: true } as const;
 
 export const APP_MEASURES: Readonly<Record<AppMeasureName, Measure>> = {
   "call-rate": {
     ...OF_CALLS,
     label: "call rate",
+    shortLabel: "ok/s",
     definition: "The calls of all instances that succeeded in the interval, per second.",
     unit: "per-second",
     better: "higher",
@@ -61,6 +65,7 @@ export const APP_MEASURES: Readonly<Record<AppMeasureName, Measure>> = {
   "call-errors": {
     ...OF_CALLS,
     label: "call error rate",
+    shortLabel: "errors",
     definition:
       "The share of the calls of all instances that the store could not serve, that timed out, whose login was refused, or whose connection ended first. Each retry is a call.",
     unit: "share",
@@ -72,6 +77,7 @@ export const APP_MEASURES: Readonly<Record<AppMeasureName, Measure>> = {
   "call-timeouts": {
     ...OF_CALLS,
     label: "call timeout rate",
+    shortLabel: "timeouts",
     definition:
       "The share of the calls of all instances that reached their deadline or the store's, or that the instance gave up after half a second or more. It leaves out the prompt errors, which a client can retry on another member.",
     unit: "share",
@@ -89,6 +95,7 @@ export const APP_MEASURES: Readonly<Record<AppMeasureName, Measure>> = {
     ...OF_CALLS,
     ...LONGEST,
     label: "call outage",
+    shortLabel: "outage",
     definition:
       "The longest time in which one instance had a call unanswered or failing, and none succeeded. An idle instance has none.",
     read({ app }) {
@@ -103,10 +110,13 @@ export const APP_MEASURES: Readonly<Record<AppMeasureName, Measure>> = {
       // The value is then the rest of an earlier wait, or that of cancelled calls. No success has ended it.
       (scope.app && callsIn(scope.app) === 0 ? NO_CALL : null),
     whyNoValue: () => NO_CALL,
+    isEpisode: true,
+    worstPeriods: callOutagesFirst,
+    chart: "call-outage",
   },
   "call-p50": callLatency("p50", "median call latency"),
   "call-p99": callLatency("p99", "p99 call latency"),
-  "call-max": { ...callLatency("max", "max call latency"), ...LONGEST },
+  "call-max": { ...callLatency("max", "max call latency"), ...LONGEST, worstPeriods: callOutagesFirst },
   "view-lag": {
     ...OF_APP,
     ...LONGEST,
@@ -121,6 +131,9 @@ export const APP_MEASURES: Readonly<Record<AppMeasureName, Measure>> = {
     },
     whyLowerBound: (scope) => unendedText(scope, "lag", "had not caught up") ?? partialLagText(scope),
     whyNoValue: (scope) => partialLagText(scope) ?? "no key under `view.prefix` changed (see `view.writes`)",
+    isEpisode: true,
+    worstPeriods: viewLagPeriods,
+    chart: "view-lag",
   },
   "lost-holds": {
     ...OF_APP,
@@ -145,9 +158,11 @@ function callLatency(measure: "p50" | "p99" | "max", label: string): Measure {
   return {
     ...OF_CALLS,
     label,
+    shortLabel: measure,
     definition: `${which} latency of the calls of all instances. A timeout counts with the time that it waited.`,
     unit: "ns",
     aggregation: "percentile",
+    chart: "latency",
     read: ({ app }) => app && { value: app.latency.latenciesNs[measure], samples: app.latency.count },
     whyLowerBound({ app }) {
       if (app === undefined) return null;

@@ -1,9 +1,13 @@
-/** The description of one measure: a row of the table in measures.ts. */
+/**
+ * The description of one measure: a row of the table in measures.ts. If code must treat some measures differently, add
+ * a field here, because a list of names would miss the next measure.
+ */
 
 import type { MetricName, MetricUnit } from "../model/metric.ts";
 import type { Phase, Plan } from "../model/plan.ts";
+import type { Samples } from "../model/samples.ts";
 import type { Span } from "./intervals.ts";
-import type { Reading } from "./readings.ts";
+import type { Batch, Reading } from "./readings.ts";
 import type { MeasureSubject, Scope } from "./scopes.ts";
 
 /** One subject in one interval of a plan. */
@@ -26,6 +30,8 @@ export interface UpperLimit {
 export interface Measure {
   /** The heading of a column or a chart. */
   readonly label: string;
+  /** The label in a table or a list whose title already says the rest. Default: `label`. */
+  readonly shortLabel?: string;
   /** Full sentences of plain text. */
   readonly definition: string;
   readonly unit: MetricUnit;
@@ -39,6 +45,28 @@ export interface Measure {
   readonly byPlace?: true;
   /** Set if it summarizes the latencies of requests or events, so that timeouts count as the slowest ones. */
   readonly isLatency?: true;
+  /** Set if it is the share of the load's requests that failed, so that an upper limit on it allows those errors. */
+  readonly isErrorRate?: true;
+  /** Set if it is a gap between the successes of an open loop, which is 0 unless a request in it fared badly. */
+  readonly isOutage?: true;
+  /** Set if it is the length of one outage, recovery or lag. Noise does not double that, so a wide miss is final. */
+  readonly isEpisode?: true;
+  /** Set if it is the length of one wait, which may end after the interval that it counts in. */
+  readonly isWait?: true;
+  /** Set if it describes the time after a heal. */
+  readonly isAfterHeal?: true;
+  /** Set if it is a part of one request's time, although it is no latency, so that a limit of minutes is a typo. */
+  readonly isPerRequest?: true;
+  /** Set if many fast requests hide a few bad ones in it. */
+  readonly isDiluted?: true;
+  /** Set if requests that the store must refuse make it worse. */
+  readonly countsRefusals?: true;
+  /** Set if a plan may demand a bad value of it, to show that a fault had an effect. */
+  readonly mayProveFault?: true;
+  /** Set if one stalled fsync cannot multiply it, so that a few pairs of runs can show a large regression. */
+  readonly isRobust?: true;
+  /** Set if a build is said to use more or less of it. */
+  readonly isResource?: true;
   /** Set if it follows a quantity through a long phase of constant load, between restarts. */
   readonly isGrowth?: true;
   /** Set if a slow host makes it worse, so that a stall is a caveat, and a shared node excuses a missed threshold. */
@@ -65,6 +93,14 @@ export interface Measure {
    * With `timeoutNs`, a latency counts each timeout as a request that took this long.
    */
   readonly read: (scope: Scope, measure: string, timeoutNs?: number) => Reading | undefined;
+  /** Reads a value that varies as the measure does, to estimate its noise within a run. Default: it has no estimate. */
+  readonly readBatch?: (batch: Batch, measure: string) => number | undefined;
+  /** The periods of a run that may have set the value of the subject `what`, the worst first. */
+  readonly worstPeriods?: (samples: Samples, what: string) => readonly Span[];
+  /** The ID of the chart that shows it on a run's page. That of an application's measure follows `app-NAME-`. */
+  readonly chart?: string;
+  /** What a sentence gives as the cause of a missing value, if the threshold's result has no reason of its own. */
+  readonly ifUnmeasured?: string;
   /**
    * Why the true value may be higher than the one that was read, and so meets no upper limit; otherwise null. A doubt
    * that matters only for some limits is stated only for a `threshold` with such a limit.
@@ -88,6 +124,10 @@ export interface Measure {
   readonly overRuns?: "median" | "worst";
   /** Values below this are noise, and count as equal when runs are compared. Default: the floor of its unit. */
   readonly floor?: number;
+  /** The factor by which it differs between runs of one build, if that is more than for other measures. */
+  readonly noiseMin?: number;
   /** Raised when a correction changes the values, so that a suite does not compare them with older ones. Default: 1. */
   readonly revision?: number;
+  /** Whether the revision changed the values of this plan, in an interval of `phase`. Default: it did. */
+  readonly isRevisedFor?: (plan: Plan, phase: Phase | undefined) => boolean;
 }

@@ -7,14 +7,14 @@ import { getOrAdd } from "../../base/get-or-add.ts";
 import { sum } from "../../base/sum.ts";
 import { type CostMetric, splitCostMetric } from "../model/costs.ts";
 import { plural } from "../model/format.ts";
-import { RISE_BASE_MIN_BYTES } from "../model/growth.ts";
 import { percentileOf, STANDARD_PERCENTILES, splitMetricName, WHOLE_RUN } from "../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import { isIdle, type Phase } from "../model/plan.ts";
 import { hasRestore } from "../model/restore.ts";
 import { APP_MEASURES, type AppMeasureName, needing } from "./app-measures.ts";
 import { costMeasureOf } from "./cost-measures.ts";
-import { canShowGrowth, GROWTH_NEEDS } from "./growth.ts";
+import { GROWTH_ROWS } from "./growth-measures.ts";
+import { scheduledTime } from "./intervals.ts";
 import {
   catchUpText,
   missingEventsText,
@@ -27,9 +27,8 @@ import {
 import type { Measure, PlannedScope } from "./measure.ts";
 import {
   readCpu,
-  readGrowth,
   readLatency,
-  readMemoryRise,
+  readLatencyBatch,
   readStaleness,
   readThroughput,
   readUntimedErrors,
@@ -37,6 +36,7 @@ import {
 } from "./readings.ts";
 import { type Scope, sentOf } from "./scopes.ts";
 import { hasWarmTime } from "./warm-up.ts";
+import { failingPeriods, outagePeriods, slowestPeriods } from "./worst-periods.ts";
 
 export type MeasureName =
   | "throughput"
@@ -54,12 +54,7 @@ export type MeasureName =
   | "hit-rate"
   | "db-size"
   | "memory"
-  | "memory-growth"
-  | "memory-rise"
-  | "open-files-growth"
-  | "watchers-growth"
-  | "db-size-growth"
-  | "latency-growth"
+  | keyof typeof GROWTH_ROWS
   | "elections"
   | "elections-without-fault"
   | "leader-overlap"
@@ -77,25 +72,41 @@ export type MeasureName =
 const TIME = { unit: "ns", better: "lower", isTimed: true, isComparable: true } as const;
 const SHARE = { unit: "share", better: "lower", aggregation: "ratio" } as const;
 const OF_REQUESTS = { subjects: ["request", "class", "workload"], byPlace: true } as const;
-const OF_SERIALIZABLE_READS = { subjects: ["get-serializable"], byPlace: true, isComparable: false } as const;
+const OF_SERIALIZABLE_READS = {
+  subjects: ["get-serializable"],
+  byPlace: true,
+  isComparable: false,
+  ifUnmeasured: "no serializable read succeeded in that interval",
+} as const;
+const CPU = {
+  ...TIME,
+  aggregation: "ratio",
+  subjects: ["request"],
+  isPerRequest: true,
+  isResource: true,
+  scraped: "always",
+  chart: "server-cpu",
+  ifUnmeasured: "it needs successful requests, and the CPU time of every member without a restart",
+} as const;
+const UNREPORTED = "no member reported it in that interval";
+const SIZE = {
+  unit: "bytes",
+  better: "lower",
+  aggregation: "maximum",
+  subjects: ["member"],
+  isComparable: true,
+  ifUnmeasured: UNREPORTED,
+} as const;
+const WAIT_AFTER_HEAL = { isEpisode: true, isWait: true, isAfterHeal: true } as const;
 const LATENCY = {
   ...TIME,
   subjects: ["request", "class", "workload", "watch"],
   byPlace: true,
   isLatency: true,
   read: readLatency,
+  worstPeriods: slowestPeriods,
+  chart: "latency",
   whyLowerBound: missingEventsText,
-} as const;
-const GROWTH = {
-  better: "lower",
-  aggregation: "slope",
-  isGrowth: true,
-  subjects: ["member"],
-  only: "run",
-  read: readGrowth,
-  isPlanned: ({ phases }: PlannedScope) => phases.some(canShowGrowth),
-  // A soak that is shortened for a trial stays valid: its thresholds on growth become inconclusive, not errors.
-  whyMissing: GROWTH_NEEDS,
 } as const;
 const TERMS = {
   unit: "count",
@@ -105,9 +116,10 @@ const TERMS = {
   isTimed: true,
   isIncident: true,
   overRuns: "worst",
+  ifUnmeasured: UNREPORTED,
 } as const;
 
-const EPISODE = {
+const WORST_OF_RUN = {
   unit: "ns",
   better: "lower",
   aggregation: "maximum",
@@ -138,8 +150,14 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     better: "higher",
     aggregation: "rate",
     revision: 2,
+    // A slice lasts until its last response, so counting by completion time has not changed its throughput.
+    isRevisedFor: (_, phase) => phase?.slices === undefined,
     isTimed: true,
+    isDiluted: true,
+    countsRefusals: true,
     read: readThroughput,
+    readBatch: ({ ok, durationNs }) => (ok + 1) / durationNs,
+    chart: "throughput",
   },
   capacity: {
     label: "capacity",
@@ -152,6 +170,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     only: "comparisons",
     isComparable: true,
     isTimed: true,
+    isRobust: true,
     // A comparison measures it in a closed loop that is not part of the samples.
     read: () => undefined,
   },
@@ -162,8 +181,14 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     definition: "The share of requests that failed, timed out, or were dropped because the store held up earlier ones.",
     isTimed: true,
     isIncident: true,
+    isErrorRate: true,
+    isDiluted: true,
+    countsRefusals: true,
     read: ({ population }) => population && shareOf(sentOf(population) - population.ok, sentOf(population)),
     readUntimed: readUntimedErrors,
+    readBatch: ({ ok, errors }) => errors / (ok + errors),
+    worstPeriods: failingPeriods,
+    chart: "errors",
   },
   percentile: {
     ...LATENCY,
@@ -171,8 +196,16 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     definition:
       "Latency of successful requests from their sending, or from their scheduled start if they were sent more than 2 ms late.",
     aggregation: "percentile",
+    isDiluted: true,
+    readBatch: readLatencyBatch,
   },
-  mean: { ...LATENCY, label: "mean", definition: "The mean latency of successful requests.", aggregation: "mean" },
+  mean: {
+    ...LATENCY,
+    label: "mean",
+    definition: "The mean latency of successful requests.",
+    aggregation: "mean",
+    isDiluted: true,
+  },
   max: {
     ...LATENCY,
     label: "max",
@@ -180,6 +213,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     whyLowerBound: (scope, threshold) => missingEventsText(scope, threshold) ?? unfinishedText(scope),
     aggregation: "maximum",
     overRuns: "worst",
+    isWait: true,
   },
   outage: {
     ...OF_REQUESTS,
@@ -191,12 +225,20 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
       "The longest time in which none of the subject's requests succeeded, and one failed, was dropped or waited long. A success through any member ends it, unless the subject names a member or a site. It counts in full in every interval that it overlaps. Phases without such requests and idle steps of a ramp do not count, but the wait for a restore does. Open loops only.",
     aggregation: "maximum",
     revision: 2,
+    // Leaving out idle steps has changed no outage of a plan that has none.
+    isRevisedFor: ({ phases }) => phases.some((phase) => scheduledTime(phase, 0) !== null),
     overRuns: "worst",
+    isOutage: true,
+    isEpisode: true,
+    isWait: true,
+    countsRefusals: true,
     isPlanned: ({ phases }) => phases.some(({ loop }) => loop.kind === "open"),
     read: ({ outage }) => outage && { value: outage.ns, samples: outage.requests },
     whyLowerBound: outageText,
     // One failed request among sparse ones makes a whole gap an outage.
     floor: 100e6,
+    worstPeriods: outagePeriods,
+    chart: "throughput",
   },
   staleness: {
     ...TIME,
@@ -207,6 +249,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     aggregation: "maximum",
     overRuns: "worst",
     read: (scope) => readStaleness(scope, "worstNs", (values) => Math.max(...values)),
+    isEpisode: true,
   },
   outdated: {
     ...OF_SERIALIZABLE_READS,
@@ -225,31 +268,28 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     aggregation: "maximum",
     overRuns: "worst",
     read: (scope) => readStaleness(scope, "worstAgeNs", (values) => Math.max(...values)),
+    isEpisode: true,
   },
   cpu: {
-    ...TIME,
+    ...CPU,
     label: "CPU/request",
     definition:
       "The CPU time of all members in the whole interval, including any warming up, per successful request. It is not measured across a restart.",
-    aggregation: "ratio",
-    subjects: ["request"],
+    isRobust: true,
     read: readCpu,
-    scraped: "always",
+    readBatch: ({ cpuSeconds, ok }) => cpuSeconds() / ok,
   },
   "warm-cpu": {
-    ...TIME,
+    ...CPU,
     label: "warm CPU/request",
     definition:
       "The CPU time of all members per successful request, without the first 30 s of the load or after a member's start. At least 4 s of the interval must remain.",
-    aggregation: "ratio",
-    subjects: ["request"],
     whyTooShort: (spans) =>
       hasWarmTime(spans)
         ? null
         : "needs 4s of its interval after the first 30s of load; lengthen the phases, or use cpu",
     read: ({ interval }) =>
       interval?.warmCpu && { value: interval.warmCpu.microsPerRequest * 1e3, samples: interval.warmCpu.requests },
-    scraped: "always",
   },
   "hit-rate": {
     ...SHARE,
@@ -262,26 +302,21 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     read: ({ interval }) => interval?.reads && shareOf(interval.reads.hits, interval.reads.count),
   },
   "db-size": {
+    ...SIZE,
     label: "store size",
     definition: "The largest database file that any member reported, which includes old revisions and free pages.",
-    unit: "bytes",
-    better: "lower",
-    aggregation: "maximum",
-    subjects: ["member"],
     isEtcdGauge: true,
-    isComparable: true,
     read: ({ interval }) => ({ value: interval?.dbBytes }),
     whyLowerBound: unscrapedText,
     scraped: "always",
+    chart: "server-database",
   },
   memory: {
+    ...SIZE,
     label: "memory",
     definition: "The largest resident set of any member, sampled at both ends of the interval and every second.",
-    unit: "bytes",
-    better: "lower",
-    aggregation: "maximum",
-    subjects: ["member"],
-    isComparable: true,
+    isResource: true,
+    isRobust: true,
     byPlace: true,
     read({ interval, place, peakBytes }) {
       if (place !== undefined) return { value: peakBytes };
@@ -289,69 +324,19 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     },
     whyLowerBound: unreadMemoryText,
     scraped: "without-os",
+    readBatch: ({ residentBytes }) => residentBytes(),
+    // The resident set is steady within a run, but its level depends on when the garbage collector grew the heap.
+    noiseMin: 1.25,
+    chart: "server-memory",
   },
-  "memory-growth": {
-    ...GROWTH,
-    label: "memory growth",
-    definition:
-      "The rise per hour of the resident set of the member in which it is steepest, or of faultline itself. It is fitted between restarts, after a warm-up.",
-    unit: "bytes-per-hour",
-    subjects: ["member", "harness"],
-    whyLowerBound: unreadMemoryText,
-    scraped: "without-os",
-  },
-  "memory-rise": {
-    ...GROWTH,
-    label: "memory rise",
-    definition: `The largest rise of any member's resident set from its warm level to the end of its process, as a share of that level or of ${RISE_BASE_MIN_BYTES / 1e6} MB, whichever is more.`,
-    unit: "share",
-    aggregation: "single value",
-    // A healthy heap wanders by tens of megabytes.
-    floor: 0.2,
-    read: readMemoryRise,
-    whyLowerBound: unreadMemoryText,
-    scraped: "without-os",
-  },
-  "open-files-growth": {
-    ...GROWTH,
-    label: "growth of open files",
-    definition: "The steepest rise per hour of any member's open file descriptors, which include its sockets.",
-    unit: "count-per-hour",
-    whyLowerBound: unscrapedText,
-    scraped: "always",
-  },
-  "watchers-growth": {
-    ...GROWTH,
-    label: "growth of watchers",
-    definition: "The steepest rise per hour of the number of watchers that any member reported.",
-    unit: "count-per-hour",
-    whyLowerBound: unscrapedText,
-    isEtcdGauge: true,
-    scraped: "always",
-  },
-  "db-size-growth": {
-    ...GROWTH,
-    label: "database growth",
-    definition:
-      "The steepest rise per hour of the bytes in use in any member's database, at the lowest point of each compaction cycle. Without compactions, every reading counts.",
-    unit: "bytes-per-hour",
-    whyLowerBound: unscrapedText,
-    isEtcdGauge: true,
-    scraped: "always",
-  },
-  "latency-growth": {
-    ...GROWTH,
-    label: "latency growth",
-    definition: "The steepest rise per hour of the median latency of the requests to any one member.",
-    unit: "ns-per-hour",
-    isTimed: true,
-  },
+  ...GROWTH_ROWS,
   elections: {
     ...TERMS,
     label: "elections",
     definition: "The Raft terms that began on any member in the interval, whether or not they got a leader.",
     revision: 2,
     read: ({ interval }) => ({ value: interval?.elections }),
+    mayProveFault: true,
   },
   "elections-without-fault": {
     ...TERMS,
@@ -363,7 +348,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     read: ({ run }) => ({ value: run.electionsWithoutFault }),
   },
   "leader-overlap": {
-    ...EPISODE,
+    ...WORST_OF_RUN,
     label: "overlap of leaders",
     definition:
       "The longest time in which two members both reported that they were the leader. Each is read every 2 s, so the true time can be up to 4 s longer.",
@@ -371,18 +356,20 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     scraped: "always",
     read: ({ run }) => ({ value: run.leaderOverlap?.durationNs }),
     whyLowerBound: ({ run }) => (run.leaderOverlap?.isCoarse ? "the members' roles were recorded too rarely" : null),
+    ifUnmeasured: "it needs every member to report its role",
   },
   "lease-overrun": {
-    ...EPISODE,
+    ...WORST_OF_RUN,
     ...OF_LEASES,
     label: "lease overrun",
     definition:
       "The longest time after its TTL at which a lease that was never renewed was still found alive. It needs the abandoned leases of the workload `leases`.",
     read: ({ run }) => ({ value: run.leaseOverrun?.durationNs }),
     whyLowerBound: ({ run }) => (run.leaseOverrun?.isUnended ? "an overdue lease was never seen to expire" : null),
+    ifUnmeasured: "no abandoned lease could be queried after its TTL",
   },
   "lost-leases": {
-    ...EPISODE,
+    ...WORST_OF_RUN,
     ...OF_LEASES,
     label: "lost leases",
     definition: "The leases that expired because their keepalives failed or were not answered in time.",
@@ -393,9 +380,11 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
       lostLeases?.unanswered === undefined
         ? null
         : `the keepalives of ${plural(lostLeases.unanswered, "lease")} were still failing after a whole TTL`,
+    ifUnmeasured: "no keepalive was sent",
   },
   "catch-up": {
-    ...EPISODE,
+    ...WORST_OF_RUN,
+    ...WAIT_AFTER_HEAL,
     label: "catch-up",
     definition:
       "The longest time from any heal until a member had applied what the others had, to within 1 s. Time in which another fault held that member back does not count, but time under a mere delay does.",
@@ -405,9 +394,11 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     needs: "a fault",
     read: ({ run }) => ({ value: run.catchUp?.durationNs }),
     whyLowerBound: catchUpText,
+    ifUnmeasured: "no member was seen to catch up between a heal and the end of the load",
   },
   recovery: {
     ...TIME,
+    ...WAIT_AFTER_HEAL,
     label: "recovery",
     definition:
       "The longest time from any heal until every kind of request succeeded again through every member, which includes the clients' reconnection. Time in which another fault kept a member from serving does not count for it, but time under a mere delay does.",
@@ -418,6 +409,8 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     isPlanned: ({ plan }) => plan.faults.length > 0,
     read: ({ run }) => ({ value: run.recoveryNs }),
     whyLowerBound: recoveryText,
+    countsRefusals: true,
+    ifUnmeasured: "it needs every fault to heal, and every member to serve again",
   },
   degradation: {
     ...TIME,
@@ -433,6 +426,11 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     isWeighedAgainstStalls: true,
     isPlanned: hasLoadBeforeFaults,
     read: ({ run }) => ({ value: run.degradationNs }),
+    isAfterHeal: true,
+    isPerRequest: true,
+    chart: "latency-p50",
+    ifUnmeasured:
+      "it needs enough successful requests of each class, both before the first fault and after the last heal",
   },
   "lost-writes": {
     ...OF_RESTORE,
@@ -456,6 +454,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     definition:
       "The time from the loss of the cluster until the restored one served a linearizable read. It leaves out the clients' reconnection.",
     read: ({ run }) => ({ value: run.restore?.downtimeNs }),
+    isEpisode: true,
   },
   failover: {
     ...TIME,
@@ -472,6 +471,8 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
       const failovers = run.failovers?.find(({ app }) => app === what);
       return failovers && { value: failovers.maxNs, samples: failovers.count };
     },
+    isEpisode: true,
+    ifUnmeasured: "the application got no new holder in this run",
   },
   ...APP_MEASURES,
 };
@@ -487,6 +488,11 @@ export function measureOf(name: string): Measure | undefined {
   if (percentileOf(measure) !== null) return MEASURES.percentile;
   if (measure === "memory" && place !== undefined) return MEMORY_OF_PLACE;
   return Object.hasOwn(MEASURES, measure) ? MEASURES[measure as MeasureName] : undefined;
+}
+
+/** Whether one stalled fsync cannot multiply the metric. Of the percentiles, that holds for the median. */
+export function isRobust(name: string): boolean {
+  return measureOf(name)?.isRobust ?? percentileOf(splitMetricName(name)?.measure ?? "") === 50;
 }
 
 /** Whether the metric's subject is an application, whatever its name. */

@@ -6,8 +6,7 @@ import { occurrencesOf, type Phase, type Plan, type PlannedFault } from "../mode
 import { lacksEarlierHeals, type Samples } from "../model/samples.ts";
 import type { SuiteMetric } from "../model/suite-run.ts";
 import { isWorkloadSubject } from "../model/timings.ts";
-import { scheduledTime } from "./intervals.ts";
-import { MEASURES, measureOf } from "./measures.ts";
+import { measureOf } from "./measures.ts";
 
 /** Since revision 2, an open loop's latencies leave out the granularity of the load generator's timer. */
 export const LATENCY_REVISION = 2;
@@ -50,19 +49,15 @@ export function isMeasuredAlike(metric: string, a: MeasuredRun, b: MeasuredRun):
 
 function revisionOf(metric: string, run: MeasuredRun): number | undefined {
   if (isOpenLoopLatency(metric, run)) return run.samples.environment.latencyRevision;
-  const measure = measureOf(metric);
-  // Leaving out idle steps has changed no outage of a plan that has none.
-  if (measure === MEASURES.outage && run.plan.phases.every((phase) => scheduledTime(phase, 0) === null))
-    return undefined;
   // With one heal, the worst recovery is that from the last, and no other fault can hold a member back.
   if (countsFromHeals(metric) && !healsSeveralTimes(run.plan)) return undefined;
-  // A slice lasts until its last response, so counting by completion time has not changed its throughput.
-  const isSliced = phaseOf(metric, run)?.slices !== undefined;
-  return measure === MEASURES.throughput && isSliced ? undefined : measure?.revision;
+  const { revision, isRevisedFor } = measureOf(metric) ?? {};
+  return isRevisedFor?.(run.plan, phaseOf(metric, run)) === false ? undefined : revision;
 }
 
 function countsFromHeals(metric: string): boolean {
-  return measureOf(metric) === MEASURES.recovery || measureOf(metric) === MEASURES["catch-up"];
+  const { isWait = false, isAfterHeal = false } = measureOf(metric) ?? {};
+  return isWait && isAfterHeal;
 }
 
 /** A nemesis injects and heals faults of its own. */

@@ -4,6 +4,7 @@ import { sum } from "../../base/sum.ts";
 import { riseShare } from "../model/growth.ts";
 import { type Metric, WHOLE_RUN } from "../model/metric.ts";
 import type { ValueQualifier } from "../model/qualifiers.ts";
+import type { BucketSummary } from "../model/samples.ts";
 import { saturationsOf, usedAllCores } from "./limits.ts";
 import { latenciesOf } from "./percentiles.ts";
 import type { Scope } from "./scopes.ts";
@@ -13,6 +14,23 @@ import { latencyWithTimeouts } from "./timeouts.ts";
 export interface Reading extends Partial<Pick<Metric, "samples" | "interval">> {
   readonly value: number | undefined;
   readonly qualifier?: ValueQualifier | undefined;
+}
+
+/** One subject's requests in consecutive buckets of a run's timeline, and what the members used meanwhile. */
+export interface Batch {
+  readonly summaries: readonly BucketSummary[];
+  readonly ok: number;
+  readonly errors: number;
+  readonly durationNs: number;
+  readonly cpuSeconds: () => number;
+  /** The largest resident set of any member. */
+  readonly residentBytes: () => number;
+}
+
+/** A bucket has only the p50 and the p99. The worst buckets set the p99 of the whole. */
+export function readLatencyBatch({ summaries, ok }: Batch, measure: string): number | undefined {
+  if (measure === "p50") return Math.exp(sum(summaries.map((one) => one.ok * Math.log(one.p50Ns ?? 1))) / ok);
+  return measure === "p99" ? Math.max(...summaries.map(({ p99Ns }) => p99Ns ?? 0)) : undefined;
 }
 
 export function shareOf(part: number, whole: number): Reading {

@@ -2,12 +2,11 @@
 import { splitMetricName } from "../model/metric.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Threshold } from "../model/threshold.ts";
-import { MEASURES, measureOf } from "./measures.ts";
+import { measureOf } from "./measures.ts";
 
 const MINUTE_MS = 60_000;
 /** The subjects whose latency no single deadline ends. */
 const WAITING_SUBJECTS = ["watch", "watch-lag", "list", "list-unpaged", "handover"];
-const PER_REQUEST = [MEASURES.cpu, MEASURES["warm-cpu"], MEASURES.degradation, MEASURES["latency-growth"]];
 const IN_MINUTES = /[<>]=?\s*\+?([\d.]+)\s*m\s*(\/.*)?$/;
 const REVERSED = { "<": ">", "<=": ">=", ">": "<", ">=": "<=" } as const;
 
@@ -36,7 +35,7 @@ function demandsBadValue({ figure, comparison }: Bound): boolean {
 
 /** A plan may demand an election, or that the hit members stop serving, to show that its fault had an effect. */
 function mayProveFault(figure: string): boolean {
-  return splitMetricName(figure)?.place === "hit" || measureOf(figure) === MEASURES.elections;
+  return splitMetricName(figure)?.place === "hit" || measureOf(figure)?.mayProveFault === true;
 }
 
 function unitWarning({ text, figure, limit }: Threshold, plan: Timing): string | null {
@@ -52,7 +51,7 @@ function unitWarning({ text, figure, limit }: Threshold, plan: Timing): string |
 function implausibleMs(figure: string, { clients, faults }: Timing): number {
   const measure = measureOf(figure);
   const isWait = WAITING_SUBJECTS.includes(splitMetricName(figure)?.what ?? "");
-  const isPerRequest = measure?.isLatency === true ? !isWait : PER_REQUEST.some((row) => row === measure);
+  const isPerRequest = measure?.isLatency === true ? !isWait : measure?.isPerRequest;
   if (isPerRequest) return Math.max(MINUTE_MS, 2 * clients.deadlineMs);
   return Math.max(10 * MINUTE_MS, ...faults.map(({ durationMs }) => 2 * durationMs));
 }

@@ -28,7 +28,7 @@ import type { Threshold, ThresholdResult } from "../model/threshold.ts";
 import { isWorkloadSubject, type WorkloadSubject } from "../model/timings.ts";
 import { median } from "../stats/median.ts";
 import { knownBeside, knownMetrics, type MeasuredPlan, planMetricsFor, unitOf, whyTooShort } from "./known.ts";
-import { isOfApplication, MEASURES, measureOf } from "./measures.ts";
+import { isOfApplication, measureOf } from "./measures.ts";
 import { metricsOf } from "./metrics.ts";
 import { samplesNeeded } from "./percentiles.ts";
 import { thresholdName } from "./places.ts";
@@ -101,7 +101,7 @@ function parseWith(text: string, known: KnownMetrics, unknownText: typeof unknow
   const limit = limitOf(limitText, unit);
   if (typeof limit === "string") return `${metric}: ${limit}`;
   // Released plans may allow every error with a limit such as `errors < 101%`.
-  if (unit === "share" && limit > 1 && !metric.endsWith(".errors")) return `${metric}: a share is at most 100%`;
+  if (unit === "share" && limit > 1 && !measureOf(metric)?.isErrorRate) return `${metric}: a share is at most 100%`;
   return { text: text.trim(), figure: standardName(metric), comparison: comparison as Threshold["comparison"], limit };
 }
 
@@ -390,7 +390,7 @@ function withLowerBound(result: ThresholdResult, scopes: readonly Scope[]): Thre
   const { measure = "" } = splitMetricName(result.figure) ?? {};
   const reason = row?.whyLowerBound?.(scope, { measure, isMetBy: (value) => meetsThreshold(result, value) }) ?? null;
   if (reason === null) return result;
-  const isSparse = row === MEASURES.outage && row.whyLowerBound?.(scope) === null;
+  const isSparse = row?.isOutage === true && row.whyLowerBound?.(scope) === null;
   return {
     ...result,
     verdict: "inconclusive",
@@ -417,7 +417,7 @@ function limitBehindStalls({ starvation = [], cpuSaturation = [], environment }:
 
 /** Throttling only lowers a throughput, so it explains no miss of an upper limit. */
 function isMissedOnlyInThrottling(result: ThresholdResult, population: Population | undefined): boolean {
-  if (result.verdict !== "missed" || measureOf(result.figure) !== MEASURES.throughput) return false;
+  if (result.verdict !== "missed" || measureOf(result.figure)?.aggregation !== "rate") return false;
   const estimate = population?.unthrottledPerSecond;
   if (result.comparison.startsWith("<") || estimate === undefined) return false;
   return meetsThreshold(result, estimate ?? Number.POSITIVE_INFINITY);

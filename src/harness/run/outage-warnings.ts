@@ -4,7 +4,7 @@ import { sum } from "../../base/sum.ts";
 import { samplesPerRequest } from "../metrics/expected-samples.ts";
 import { type Interval, lengthOf } from "../metrics/intervals.ts";
 import { intervalsByName } from "../metrics/known.ts";
-import { MEASURES, measureOf } from "../metrics/measures.ts";
+import { measureOf } from "../metrics/measures.ts";
 import { CAMPAIGN_ELECTIONS } from "../model/failover.ts";
 import { formatRoughDuration } from "../model/format.ts";
 import { HEALTHY, type MetricName, splitMetricName } from "../model/metric.ts";
@@ -22,8 +22,7 @@ const WITHOUT_FAILOVER: readonly unknown[] = ["follower", "all", "majority"];
 export function outageWarnings(thresholds: readonly Threshold[], plan: Plan, registry: Registry): readonly string[] {
   return thresholds.flatMap((threshold) => {
     const metric = splitMetricName(threshold.figure);
-    if (metric === null || measureOf(threshold.figure) !== MEASURES.outage || threshold.comparison.startsWith(">"))
-      return [];
+    if (metric === null || !measureOf(threshold.figure)?.isOutage || threshold.comparison.startsWith(">")) return [];
     const intervals = (intervalsByName(plan, true).get(metric.where) ?? []).filter(
       ({ phase }) => phase.loop.kind === "open" && samplesPerRequest(metric, phase, plan) > 0,
     );

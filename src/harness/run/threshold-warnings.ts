@@ -3,7 +3,7 @@
 import { RECOVERY_ELECTIONS } from "../checks/liveness/liveness.ts";
 import { expectedIntervals, expectedSamples, type PlannedDisruptions } from "../metrics/expected-samples.ts";
 import { intervalsByName } from "../metrics/known.ts";
-import { isOfApplication, MEASURES, measureOf } from "../metrics/measures.ts";
+import { isOfApplication, measureOf } from "../metrics/measures.ts";
 import { hasOpenLoopInterval } from "../metrics/open-loop.ts";
 import { samplesNeeded } from "../metrics/percentiles.ts";
 import { directionWarnings, typoWarnings } from "../metrics/threshold-typos.ts";
@@ -27,8 +27,6 @@ const SAMPLES_MARGIN = 1.3;
 const SUGGESTED_MAX_SECONDS = 3600;
 /** The measures that can stand in for a percentile, from the most demanding one down. */
 const FALLBACKS = ["p99", "p95", "p90", "p50", "max"];
-/** The measures in which many fast requests hide a few bad ones. */
-const DILUTED = [MEASURES.errors, MEASURES.throughput, MEASURES.mean, MEASURES.percentile];
 
 /** Why a run will have no value of a metric. */
 interface Lack {
@@ -63,13 +61,13 @@ export function baselineWarnings(thresholds: readonly BaselineThreshold[], plan:
 
 /** No number of further successes changes the result of such a threshold. */
 function allowsAllOrNoErrors({ figure, limit }: Threshold): boolean {
-  return measureOf(figure) === MEASURES.errors && (limit === 0 || limit >= 1);
+  return measureOf(figure)?.isErrorRate === true && (limit === 0 || limit >= 1);
 }
 
 /** A closed loop sends as many requests as the host allows, and they outweigh those of an open loop. */
 function poolingWarning({ text, figure }: Pick<Threshold, "text" | "figure">, plan: Plan): string | null {
   const metric = splitMetricName(figure);
-  if (metric?.where !== WHOLE_RUN || !DILUTED.some((row) => row === measureOf(figure))) return null;
+  if (metric?.where !== WHOLE_RUN || !measureOf(figure)?.isDiluted) return null;
   // Watches are measured only in open loops, and workloads keep their own pace.
   if (metric.what.startsWith("watch") || isWorkloadSubject(metric.what)) return null;
   const phases = (intervalsByName(plan, false).get(WHOLE_RUN) ?? [])

@@ -1,7 +1,7 @@
 /** Decides what made a step miss its thresholds: the store, the harness or the host. */
 import { sum } from "../../../base/sum.ts";
 import { wasSaturated } from "../../metrics/limits.ts";
-import { MEASURES, measureOf } from "../../metrics/measures.ts";
+import { measureOf } from "../../metrics/measures.ts";
 import { latenciesOf } from "../../metrics/percentiles.ts";
 import type { Limiter, ResourceUse } from "../../model/capacity.ts";
 import { cpuLimitOf } from "../../model/cores.ts";
@@ -109,7 +109,7 @@ function hasGeneratorFallenBehind({ phase, samples, missed, onlyDropped, timeout
   const delays = latenciesOf(samples.startLag);
   return missed.some(({ figure, limit, value }) => {
     // A generator that stalls for a good part of the timeout expires requests whose responses it has not read yet.
-    if (measureOf(figure) === MEASURES.errors) return (delays.get("max") ?? 0) >= timeoutNs * DELAY_SHARE.ofLimit;
+    if (measureOf(figure)?.isErrorRate) return (delays.get("max") ?? 0) >= timeoutNs * DELAY_SHARE.ofLimit;
     const delayNs = delays.get(splitMetricName(figure)?.measure ?? "") ?? 0;
     // A percentile that fell on a timeout has no value, but took at least that long.
     return delayNs >= limit * DELAY_SHARE.ofLimit && delayNs >= (value ?? timeoutNs) * DELAY_SHARE.ofValue;

@@ -2,6 +2,7 @@
 
 import { assert } from "../../../base/assert.ts";
 import { variance } from "../../../base/sum.ts";
+import { isRobust } from "../../metrics/measures.ts";
 import type { MetricUnit } from "../../model/metric.ts";
 import { median } from "../../stats/median.ts";
 import { hodgesLehmann } from "../../stats/signed-rank.ts";
@@ -19,11 +20,11 @@ const OPTIONAL_SHARE_MIN = 0.1;
 
 /**
  * A rank test needs ten pairs, however large a regression is. So B also fails when it is `factor` times worse in every
- * one of at least `pairs` pairs. Tail latencies are left out: one stalled fsync moves them that far.
+ * one of at least `pairs` pairs. Only robust metrics count: one stalled fsync moves a tail latency that far.
  */
-export const LARGE = { factor: 3, pairs: 3, metrics: /\.(cpu|p50|capacity|memory)$/ as RegExp } as const;
+export const LARGE = { factor: 3, pairs: 3 } as const;
 
-/** The pairs that a limit with a factor needs on a metric outside `LARGE.metrics`, so that stalls cannot fail it. */
+/** The pairs that a limit with a factor needs on a metric that is not robust, so that stalls cannot fail it. */
 const CAUTIOUS_PAIRS = 5;
 
 /**
@@ -78,15 +79,13 @@ export function isLarge(pairs: readonly Pair[], limit: Limit): boolean {
   if (pairs.length < pairsToDecide(limit)) return false;
   if (factor !== undefined) return countBeyond(pairs, limit, Math.log(factor)) === pairs.length;
   const bound = Math.max(Math.log(LARGE.factor), Math.abs(Math.log1p(share)));
-  return LARGE.metrics.test(figure) && countBeyond(pairs, limit, bound) === pairs.length;
+  return isRobust(figure) && countBeyond(pairs, limit, bound) === pairs.length;
 }
 
 /** Whether a large regression ends a comparison that has time for more pairs. */
 export function failsEarly(pairs: readonly Pair[], limits: readonly Limit[]): boolean {
   const exceeded = limits.filter((limit) => isLarge(pairs, limit));
-  const smallFactors = limits.filter(
-    ({ figure, factor = LARGE.factor }) => factor < LARGE.factor && LARGE.metrics.test(figure),
-  );
+  const smallFactors = limits.filter(({ figure, factor = LARGE.factor }) => factor < LARGE.factor && isRobust(figure));
   if (smallFactors.length <= SMALL_FACTORS_MAX || pairs.length >= CAUTIOUS_PAIRS) return exceeded.length > 0;
   return exceeded.some((limit) => countBeyond(pairs, limit, Math.log(LARGE.factor)) === pairs.length);
 }
@@ -111,7 +110,7 @@ function evaluateFactor(pairs: readonly Pair[], limit: Limit, unit: MetricUnit):
 
 /** The fewest pairs that can decide a limit without the rank test. */
 function pairsToDecide({ figure }: Limit): number {
-  return LARGE.metrics.test(figure) ? LARGE.pairs : CAUTIOUS_PAIRS;
+  return isRobust(figure) ? LARGE.pairs : CAUTIOUS_PAIRS;
 }
 
 /** The number of pairs that have the metric, and in which B is worse by a log ratio above `bound`. */

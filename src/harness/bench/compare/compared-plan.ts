@@ -1,6 +1,6 @@
 /** Reduces the user's plan to what two builds are compared on, and says what that leaves out. */
 import { isDeepStrictEqual } from "node:util";
-import { MEASURES, measureOf } from "../../metrics/measures.ts";
+import { measureOf } from "../../metrics/measures.ts";
 import { hasOpenLoopInterval, thresholdsForPart } from "../../metrics/open-loop.ts";
 import { readThresholds } from "../../metrics/thresholds.ts";
 import { phaseGroups } from "../../model/alternation.ts";
@@ -92,5 +92,5 @@ function errorAllowances(part: Plan, whole: Plan, phase: Phase): readonly string
     .map((text) => (hasOpenLoopInterval(part) ? text.replace(`.${OPEN_LOOP}.`, `.${scope}.`) : text))
     .map((text) => text.replace(`.${scope}.`, `.${WHOLE_RUN}.`));
   const { thresholds } = readThresholds({ ...part, thresholds: texts });
-  return thresholds.filter(({ figure }) => measureOf(figure) === MEASURES.errors).map(({ text }) => text);
+  return thresholds.filter(({ figure }) => measureOf(figure)?.isErrorRate).map(({ text }) => text);
 }

@@ -1,5 +1,6 @@
 /** Turns a comparison's measurements into evidence and an outcome. It has no side effects. */
 
+import { measureOf } from "../../metrics/measures.ts";
 import { evaluateOverRuns } from "../../metrics/thresholds.ts";
 import { floorOf } from "../../metrics/trends/trends.ts";
 import { plural } from "../../model/format.ts";
@@ -152,12 +153,13 @@ function passText(judged: readonly LimitResult[], [a, b]: ComparisonFindings["na
 function othersOf({ pairs, units, limits }: ComparisonFindings): readonly Change[] {
   return [...units].flatMap(([figure, unit]): Change[] => {
     // Skip throughput, which is the fixed rate for both builds, and whole-run metrics, which repeat the only phase.
-    const { where, measure } = splitMetricName(figure) ?? {};
-    if (unit === "per-second" || unit === "count" || (where === WHOLE_RUN && measure !== "outage")) return [];
+    const { where } = splitMetricName(figure) ?? {};
+    const { isOutage } = measureOf(figure) ?? {};
+    if (unit === "per-second" || unit === "count" || (where === WHOLE_RUN && !isOutage)) return [];
     if (limits.some((limit) => limit.figure === figure)) return [];
     const change = changeOf(pairs, figure, unit, UNTESTED_TAILS);
     // The pairs have the floor in place of a shorter outage, and that must not be shown as a measured one.
-    const hasNoOutage = measure === "outage" && Math.max(change.a, change.b) <= floorOf({ name: figure, unit });
+    const hasNoOutage = isOutage && Math.max(change.a, change.b) <= floorOf({ name: figure, unit });
     return change.pairs === 0 || hasNoOutage ? [] : [change];
   });
 }

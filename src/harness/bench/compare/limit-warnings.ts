@@ -1,4 +1,5 @@
 /** Foresees the limits that a comparison cannot fail, whatever it measures. */
+import { isRobust } from "../../metrics/measures.ts";
 import { preloadMs } from "../../model/data-set.ts";
 import { formatRoughDuration, plural } from "../../model/format.ts";
 import { loadDurationMs } from "../../model/plan.ts";
@@ -31,7 +32,7 @@ function tooFewPairs({ plan, phase, limits, budgetMs, durationMs }: Settings): r
   });
   if (powerless.length === 0) return [];
   const names = powerless.map(({ text }) => text).join(", ");
-  const hasShortcut = powerless.some(({ figure }) => LARGE.metrics.test(figure));
+  const hasShortcut = powerless.some(({ figure }) => isRobust(figure));
   const exception = hasShortcut ? ` for a change below ${LARGE.factor} times` : "";
   const neededMs = budgetMsFor(pairs + 1, fillingMs, Math.max(0, phaseMs - MEASURED_MS));
   const longer = neededMs === null ? "" : `give the comparison a budget of ${Math.ceil(neededMs / 60_000)}m, or `;

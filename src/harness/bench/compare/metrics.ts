@@ -1,7 +1,7 @@
 /** The metrics of one run of a pair, which `compare` and `bisect` share. */
 
 import { planMetrics, unitOf } from "../../metrics/known.ts";
-import { MEASURES, measureOf } from "../../metrics/measures.ts";
+import { measureOf } from "../../metrics/measures.ts";
 import { metricOf, metricsOf, withTimeouts } from "../../metrics/metrics.ts";
 import { evaluateRunThresholds, readThresholds } from "../../metrics/thresholds.ts";
 import { floorOf } from "../../metrics/trends/trends.ts";
@@ -26,7 +26,7 @@ export function pairedMetrics(run: BenchResult, plan: Plan, phase: Phase): reado
 
 /** A build without any outage has no ratio to one that has, so its value is raised to the measure's floor. */
 function withOutageFloor(metric: Metric): Metric {
-  if (measureOf(metric.name) !== MEASURES.outage) return metric;
+  if (!measureOf(metric.name)?.isOutage) return metric;
   return { ...metric, value: Math.max(metric.value, floorOf(metric)) };
 }
 

@@ -6,8 +6,11 @@
 
 import { sum } from "../../../base/sum.ts";
 import { busyHost } from "../../metrics/indicative.ts";
-import { overlapNs } from "../../metrics/intervals.ts";
+import { lengthOf, overlapNs } from "../../metrics/intervals.ts";
+import type { Measure } from "../../metrics/measure.ts";
+import { measureOf } from "../../metrics/measures.ts";
 import { isMeasuredAlike } from "../../metrics/method.ts";
+import type { Batch } from "../../metrics/readings.ts";
 import { largest } from "../../metrics/server.ts";
 import { SpanIndex } from "../../metrics/span-index.ts";
 import { FLOORS, floorOf } from "../../metrics/trends/trends.ts";
@@ -21,8 +24,6 @@ import type { PairedRun, RunPair } from "./runs.ts";
 
 /** Runs of one build differ by up to this factor for reasons that are constant within a run, such as memory layout. */
 const NOISE_MIN = 1.1;
-/** The resident set is steady within a run, but its level depends on when the garbage collector grew the heap. */
-const MEMORY_NOISE_MIN = 1.25;
 /** A wider margin says nothing, as when an election came a second earlier in one run. */
 const NOISE_MAX = 100;
 /** With fewer requests, most batches are empty in both runs, and their agreement would pass for a low noise. */
@@ -49,15 +50,15 @@ export interface RunDifference {
 /** Compares one metric of run A with the same metric of run B. */
 export function differenceOf(pair: RunPair, a: Metric, b: Metric): RunDifference {
   const name = splitMetricName(a.name) as MetricName;
+  const row = measureOf(a.name) as Measure;
   const ratio = b.value / a.value;
   // Nothing in the runs tells how much of a difference their methods make.
-  const noise = isMeasuredAlike(a.name, ...pair) && hasEnoughRequests(name, a, b) ? noiseOf(pair, name) : null;
+  const noise = isMeasuredAlike(a.name, ...pair) && hasEnoughRequests(row, a, b) ? noiseOf(pair, name, row) : null;
   const floored = Math.max(b.value, floorOf(b)) / Math.max(a.value, floorOf(a));
   const factor = Math.max(floored, 1 / floored);
   const direction = floored > 1 === (a.better === "lower") ? "worse" : "better";
   if (noise !== null && factor > noise) return { ratio, noise, kind: direction, unproven: "" };
-  if (name.measure === "errors" && isErrorJump(a, b, factor))
-    return { ratio, noise: null, kind: direction, unproven: "" };
+  if (row.isErrorRate && isErrorJump(a, b, factor)) return { ratio, noise: null, kind: direction, unproven: "" };
   return { ratio, noise, kind: "", unproven: factor >= LARGE_FACTOR ? direction : "" };
 }
 
@@ -71,21 +72,20 @@ function hostFactor([a, b]: RunPair): number {
   return busyHost(a.samples, b.samples)?.ratio ?? 1;
 }
 
-function hasEnoughRequests({ measure }: MetricName, a: Metric, b: Metric): boolean {
-  if (measure === "memory") return true;
-  // The samples of a throughput are its successes, and a fall from many to none is a change.
-  if (measure === "throughput") return Math.max(a.samples, b.samples) >= REQUESTS_MIN;
+function hasEnoughRequests({ subjects, aggregation, isErrorRate }: Measure, a: Metric, b: Metric): boolean {
+  if (subjects.includes("member")) return true;
+  // The samples of a rate are its successes, and a fall from many to none is a change.
+  if (aggregation === "rate") return Math.max(a.samples, b.samples) >= REQUESTS_MIN;
   if (Math.min(a.samples, b.samples) < REQUESTS_MIN) return false;
-  if (measure !== "errors") return true;
+  if (!isErrorRate) return true;
   const failures = Math.round(Math.max(a.value * a.samples, b.value * b.samples));
   return failures === 0 || failures >= REQUESTS_MIN;
 }
 
-function noiseOf(pair: RunPair, name: MetricName): number | null {
-  const margin = Math.exp(logMarginOf(pair, name) ?? Number.POSITIVE_INFINITY);
+function noiseOf(pair: RunPair, name: MetricName, row: Measure): number | null {
+  const margin = Math.exp(logMarginOf(pair, name, row) ?? Number.POSITIVE_INFINITY);
   if (margin > NOISE_MAX) return null;
-  if (name.measure === "memory") return Math.max(MEMORY_NOISE_MIN, margin);
-  return hostFactor(pair) * Math.max(NOISE_MIN, margin);
+  return (row.isTimed ? hostFactor(pair) : 1) * Math.max(row.noiseMin ?? NOISE_MIN, margin);
 }
 
 function isErrorJump(a: Metric, b: Metric, factor: number): boolean {
@@ -96,31 +96,36 @@ function isErrorJump(a: Metric, b: Metric, factor: number): boolean {
 }
 
 /** How far the logarithm of the ratio may be off by chance. */
-function logMarginOf([a, b]: RunPair, { what, where, measure }: MetricName): number | null {
+function logMarginOf([a, b]: RunPair, { what, where, measure }: MetricName, row: Measure): number | null {
+  const { readBatch, unit, isLatency } = row;
   // Buckets have only the operation mix.
-  if (isWorkloadSubject(what)) return null;
+  if (readBatch === undefined || isWorkloadSubject(what)) return null;
   const [inA, inB] = [bucketsOf(a, where, what), bucketsOf(b, where, what)];
   const count = Math.min(BATCHES_MAX, inA.length, inB.length);
-  const batch = (buckets: Batch, i: number): Batch =>
-    buckets.slice(Math.floor((i * buckets.length) / count), Math.floor(((i + 1) * buckets.length) / count));
+  const valueIn = (run: PairedRun, all: Buckets, i: number, requests: string): number | null => {
+    const buckets = all.slice(Math.floor((i * all.length) / count), Math.floor(((i + 1) * all.length) / count));
+    const read = readBatch(batchOf(run, buckets, requests), measure) ?? Number.NaN;
+    // A batch without errors would have no ratio to one with errors.
+    const value = unit === "share" ? Math.max(FLOORS.share, read) : read;
+    return value > 0 && Number.isFinite(value) ? value : null;
+  };
   const marginIn = (requests: string): number | null => {
     const ratios = Array.from({ length: count }, (_, i) => {
-      const [x, y] = [valueIn(a, batch(inA, i), requests, measure), valueIn(b, batch(inB, i), requests, measure)];
+      const [x, y] = [valueIn(a, inA, i, requests), valueIn(b, inB, i, requests)];
       return x === null || y === null ? [] : [Math.log(y / x)];
     });
     return batchMeansMargin(ratios.flat());
   };
   // Buckets have no watch latencies. An event follows its put, and varies with it.
   if (what === "watch") return marginIn("put");
-  if (what !== "request" || (measure !== "p50" && measure !== "p99")) return marginIn(what);
+  if (what !== "request" || !isLatency) return marginIn(what);
   // Percentiles of different classes cannot be pooled, so all requests together count as noisy as the noisiest class.
   return largest(OPERATION_CLASSES.map((name) => marginIn(name) ?? undefined)) ?? null;
 }
 
-/** Consecutive buckets of an interval. */
-type Batch = readonly TimeBucket[];
+type Buckets = readonly TimeBucket[];
 
-function bucketsOf({ intervals, timeline }: PairedRun, where: string, what: string): Batch {
+function bucketsOf({ intervals, timeline }: PairedRun, where: string, what: string): Buckets {
   const spans = new SpanIndex(intervals.filter(({ name }) => where === WHOLE_RUN || name === where));
   const isClass = OPERATION_CLASSES.some((name) => name === what);
   return timeline.buckets.filter(
@@ -130,33 +135,21 @@ function bucketsOf({ intervals, timeline }: PairedRun, where: string, what: stri
   );
 }
 
-/** A positive value that varies as the measure does in one batch. Null if the stored buckets do not allow one. */
-function valueIn({ server }: PairedRun, batch: Batch, what: string, measure: string): number | null {
-  const summaries = batch.flatMap(({ classes }) =>
+function batchOf({ server }: PairedRun, buckets: Buckets, what: string): Batch {
+  const summaries = buckets.flatMap(({ classes }) =>
     Object.entries(classes).flatMap(([name, one]): BucketSummary[] =>
       what === "request" || what === name ? [one] : [],
     ),
   );
-  const [ok, errors] = [sum(summaries.map((one) => one.ok)), sum(summaries.map((one) => one.errors))];
-  const process = (): readonly ProcessSample[] => (server?.members ?? []).flatMap((member) => member.process);
+  const processes = (): readonly ProcessSample[] => (server?.members ?? []).flatMap((member) => member.process);
   const shareIn = (sample: ProcessSample): number =>
-    sum(batch.map((bucket) => overlapNs(bucket, sample))) / (sample.endNs - sample.startNs);
-  const positive = (value: number): number | null => (value > 0 && Number.isFinite(value) ? value : null);
-  switch (measure) {
-    case "throughput":
-      return (ok + 1) / sum(batch.map(({ startNs, endNs }) => endNs - startNs));
-    case "errors":
-      return positive(Math.max(FLOORS.share, errors / (ok + errors)));
-    case "p50":
-      return positive(Math.exp(sum(summaries.map((one) => one.ok * Math.log(one.p50Ns ?? 1))) / ok));
-    case "p99":
-      // The worst buckets set the p99 of the whole.
-      return positive(Math.max(...summaries.map(({ p99Ns }) => p99Ns ?? 0)));
-    case "cpu":
-      return positive(sum(process().map((sample) => sample.cpuSeconds * shareIn(sample))) / ok);
-    case "memory":
-      return positive(Math.max(...process().map((sample) => (shareIn(sample) > 0 ? sample.residentBytes : 0))));
-    default:
-      return null;
-  }
+    sum(buckets.map((bucket) => overlapNs(bucket, sample))) / (sample.endNs - sample.startNs);
+  return {
+    summaries,
+    ok: sum(summaries.map(({ ok }) => ok)),
+    errors: sum(summaries.map(({ errors }) => errors)),
+    durationNs: lengthOf(buckets),
+    cpuSeconds: () => sum(processes().map((sample) => sample.cpuSeconds * shareIn(sample))),
+    residentBytes: () => Math.max(...processes().map((sample) => (shareIn(sample) > 0 ? sample.residentBytes : 0))),
+  };
 }

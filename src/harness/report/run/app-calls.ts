@@ -1,6 +1,7 @@
 /** The charts and tables of the applications' calls and views. */
 
 import { agesIn } from "../../apps/metrics/waits.ts";
+import { APP_MEASURES, type AppMeasureName } from "../../metrics/app-measures.ts";
 import { type AppSummary, CALL_ERRORS, type CallBucket, type CallError } from "../../model/app-samples.ts";
 import type { MetricName } from "../../model/metric.ts";
 import type { Samples } from "../../model/samples.ts";
@@ -20,9 +21,8 @@ const ROWS_OPEN = 8;
 
 /** The id of the chart that shows an application's metric. Undefined if only the timeline does. */
 export function appPlotId({ what, measure }: Pick<MetricName, "what" | "measure">): string | undefined {
-  if (measure === "call-rate" || measure === "call-errors" || measure === "call-timeouts") return `app-${what}-calls`;
-  if (measure === "call-outage" || measure === "view-lag") return `app-${what}-${measure}`;
-  return measure.startsWith("call-") ? `app-${what}-latency` : undefined;
+  const chart = Object.hasOwn(APP_MEASURES, measure) ? APP_MEASURES[measure as AppMeasureName].chart : undefined;
+  return chart && `app-${what}-${chart}`;
 }
 
 /** A chart that would show nothing has no keys, so that `plotGroup` leaves it out. */

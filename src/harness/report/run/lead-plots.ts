@@ -13,26 +13,9 @@ import { keysOf } from "../plot/draw.ts";
 import type { Plot } from "../plot/model.ts";
 import { appPlotId } from "./app-calls.ts";
 
-const GROWTH = /-(growth|rise)$/;
 const SUMMARY_IDS = ["throughput", "throughput-closed", "latency-p50", "latency"];
 const SUMMARY_PLOTS_MAX = 3;
 const SUMMARY_HEIGHT = 190;
-
-/** By the quantity that a measure is about, whether it takes its level or its growth. */
-const PLOT_IDS: ReadonlyMap<string, string> = new Map([
-  ["memory", "server-memory"],
-  ["db-size", "server-database"],
-  ["open-files", "server-files"],
-  ["watchers", "server-watchers"],
-  ["cpu", "server-cpu"],
-  ["warm-cpu", "server-cpu"],
-  ["latency", "latency-p50"],
-  ["degradation", "latency-p50"],
-  ["p50", "latency-p50"],
-  ["errors", "errors"],
-  ["throughput", "throughput"],
-  ["outage", "throughput"],
-]);
 
 /** The threshold that is the outcome's first reason. */
 function decisiveThreshold({ outcome, thresholds = [] }: Verdict): ThresholdResult | undefined {
@@ -49,8 +32,8 @@ export interface Featured {
 /** Null unless the decisive threshold is about one side or about the outage of one class, which pooled charts hide. */
 export function decisiveOnSides(verdict: Verdict, { overview }: Samples): Featured | null {
   const figure = decisiveThreshold(verdict)?.figure ?? "";
-  const { what = "", place, measure } = splitMetricName(figure) ?? {};
-  const isOutage = measure === "outage" && Object.hasOwn(OPERATIONS, what) && overview?.sides !== undefined;
+  const { what = "", place } = splitMetricName(figure) ?? {};
+  const isOutage = measureOf(figure)?.isOutage && Object.hasOwn(OPERATIONS, what) && overview?.sides !== undefined;
   const isOfSide = isSide(place) && !what.startsWith("watch") && !isWorkloadSubject(what);
   return isOfSide || isOutage ? { what, isLatency: measureOf(figure)?.isLatency === true } : null;
 }
@@ -72,12 +55,12 @@ export function missedPlot(verdict: Verdict, plots: readonly Plot[]): Plot | und
 
 /** Whether the run is a soak test, whose question is what grew. */
 export function limitsGrowth({ thresholds = [] }: Verdict): boolean {
-  return thresholds.some(({ figure }) => GROWTH.test(figure));
+  return thresholds.some(({ figure }) => measureOf(figure)?.isGrowth);
 }
 
 /** Copies of `plots` for one row: the quantities whose growth has a threshold, then throughput and latency. */
 export function summaryPlots({ thresholds = [] }: Verdict, plots: readonly Plot[]): readonly Plot[] {
-  const growing = thresholds.flatMap(({ figure }) => (GROWTH.test(figure) ? plotIdOf(figure) : []));
+  const growing = thresholds.flatMap(({ figure }) => (measureOf(figure)?.isGrowth ? plotIdOf(figure) : []));
   return [...new Set([...growing, ...SUMMARY_IDS])]
     .flatMap((id) => plots.filter((plot) => plot.id === id && keysOf(plot).length > 0))
     .slice(0, SUMMARY_PLOTS_MAX)
@@ -92,5 +75,5 @@ function plotIdOf(metric: string): string | undefined {
   if (what === "harness") return "harness-memory";
   if (what === "watch-lag" || (what === "watch" && place === "hit")) return "watch-lag";
   if (what === "watch") return measureOf(metric)?.isLatency ? "watch-latency" : "watch-events";
-  return PLOT_IDS.get(measure.replace(GROWTH, "")) ?? (measureOf(metric)?.isLatency ? "latency" : undefined);
+  return measure === "p50" ? "latency-p50" : measureOf(metric)?.chart;
 }

@@ -1,7 +1,7 @@
 /** The head of a run's result, which the terminal, Markdown and the run's page share. */
 import { sum } from "../../../base/sum.ts";
 import { findingLines } from "../../checks/findings.ts";
-import { MEASURES, measureOf } from "../../metrics/measures.ts";
+import { measureOf } from "../../metrics/measures.ts";
 import { divergenceLines } from "../../model/divergence.ts";
 import { failureText } from "../../model/failure.ts";
 import { clip, formatDuration, plural } from "../../model/format.ts";
@@ -127,7 +127,7 @@ function thresholdLines(threshold: ThresholdResult, { waived }: Evidence): reado
   const { reason: _stall, ...measured } = threshold;
   if (measured.value === null) return [];
   const reason =
-    measureOf(measured.figure) === MEASURES.throughput
+    measureOf(measured.figure)?.aggregation === "rate"
       ? "the run lacked CPU that the host gave to others"
       : "too few samples missed the limit outside the host's stalls";
   return [thresholdSentence(measured.onlyInStalls ? { ...measured, reason } : measured)];

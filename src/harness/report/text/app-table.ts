@@ -6,18 +6,6 @@ import { formatMetric, NO_VALUE } from "../../model/format.ts";
 import { WHOLE_RUN } from "../../model/metric.ts";
 import type { Samples } from "../../model/samples.ts";
 
-const COLUMNS: Readonly<Record<AppMeasureName, string>> = {
-  "call-rate": "ok/s",
-  "call-errors": "errors",
-  "call-timeouts": "timeouts",
-  "call-outage": "outage",
-  "call-p50": "p50",
-  "call-p99": "p99",
-  "call-max": "max",
-  "view-lag": "view lag",
-  "lost-holds": "lost holds",
-};
-
 interface AppTable {
   readonly app: string;
   /** The columns after the interval's name. One that no interval has a value for is left out. */
@@ -41,7 +29,7 @@ export function appTables(samples: Samples): readonly AppTable[] {
     const scopes = all.filter(({ what }) => what === app);
     const hasValue = (measure: AppMeasureName): boolean => scopes.some((scope) => cellOf(measure, scope) !== NO_VALUE);
     const hasCalls = hasValue("call-errors") || hasValue("call-max");
-    const measures = (Object.keys(COLUMNS) as AppMeasureName[]).filter(
+    const measures = (Object.keys(APP_MEASURES) as AppMeasureName[]).filter(
       (measure) => hasValue(measure) && (hasCalls || APP_MEASURES[measure].whyIncomplete === undefined),
     );
     if (measures.length === 0) return [];
@@ -51,7 +39,10 @@ export function appTables(samples: Samples): readonly AppTable[] {
     });
     return {
       app,
-      columns: measures.map((measure) => ({ title: COLUMNS[measure], measure })),
+      columns: measures.map((measure) => {
+        const { label, shortLabel = label } = APP_MEASURES[measure];
+        return { title: shortLabel, measure };
+      }),
       rows: scopes.map((scope) => [scope.where, ...measures.map((measure) => cellOf(measure, scope))]),
       remarks: remarks.slice(0, REMARKS_MAX),
     };

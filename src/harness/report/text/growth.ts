@@ -2,17 +2,9 @@
 
 import { MEASURES } from "../../metrics/measures.ts";
 import { formatInterval, formatMetric } from "../../model/format.ts";
-import { GROWTH_MEASURES, type Growth, type GrowthMeasure } from "../../model/growth.ts";
+import { GROWTH_MEASURES, type Growth } from "../../model/growth.ts";
 import { SLOPE_UNITS, type SlopeUnit } from "../../model/metric.ts";
 import type { Samples } from "../../model/samples.ts";
-
-const QUANTITIES: Readonly<Record<GrowthMeasure, string>> = {
-  "memory-growth": "memory",
-  "open-files-growth": "open files",
-  "watchers-growth": "watchers",
-  "db-size-growth": "database",
-  "latency-growth": "median latency",
-};
 
 export function growthTexts(growth: Growth): Readonly<Record<"slope" | "interval" | "from" | "to", string>> {
   const unit = MEASURES[growth.measure].unit as SlopeUnit;
@@ -31,8 +23,9 @@ export function steepestGrowthTexts({ growth = [] }: Samples): readonly string[]
     const fits = growth.filter((fit) => fit.measure === measure && fit.member !== null);
     const [steepest] = fits.sort((a, b) => b.perHour - a.perHour);
     if (steepest === undefined) return [];
-    if (fits.every(({ low, high }) => low === 0 && high === 0)) return `${QUANTITIES[measure]} constant`;
+    const { label, shortLabel = label } = MEASURES[measure];
+    if (fits.every(({ low, high }) => low === 0 && high === 0)) return `${shortLabel} constant`;
     const doubt = steepest.low <= 0 && steepest.high >= 0 ? " (within noise)" : "";
-    return `${QUANTITIES[measure]} ${growthTexts(steepest).slope} on ${steepest.member}${doubt}`;
+    return `${shortLabel} ${growthTexts(steepest).slope} on ${steepest.member}${doubt}`;
   });
 }

@@ -1,8 +1,8 @@
 /** The headline that a comparison, its suite and the dashboard share: what is known about the main change. */
 
+import { measureOf } from "../../metrics/measures.ts";
 import { splitCostMetric } from "../../model/costs.ts";
 import { capitalize, formatPercent, percentDigits, plural, significant } from "../../model/format.ts";
-import { splitMetricName } from "../../model/metric.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import { limitSubject, type PairedChange } from "../../model/suite-run.ts";
 import { studentPValue } from "../../stats/student-t.ts";
@@ -167,6 +167,5 @@ function isFactor(shares: readonly number[]): boolean {
 }
 
 function wordsFor(metric: string): typeof RESOURCE_WORDS | typeof LEVEL_WORDS {
-  const measure = splitMetricName(metric)?.measure;
-  return measure === "cpu" || measure === "memory" ? RESOURCE_WORDS : LEVEL_WORDS;
+  return measureOf(metric)?.isResource ? RESOURCE_WORDS : LEVEL_WORDS;
 }

@@ -2,7 +2,6 @@
 
 import { measureOf } from "../../metrics/measures.ts";
 import { formatCount, formatInterval, formatMetric } from "../../model/format.ts";
-import { DEGRADATION_METRIC, splitMetricName } from "../../model/metric.ts";
 import type { ValueQualifier } from "../../model/qualifiers.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import { metricPhrase } from "./metric-change.ts";
@@ -25,6 +24,7 @@ export function qualifiersOf(
 }
 
 const COMPARISONS = { "<": "below", "<=": "at most", ">": "above", ">=": "at least" } as const;
+const UNREACHED = "the run did not reach that interval, or had no such requests in it";
 
 /** For example 'The p99 put latency in steady was 61.2 ms (n = 1,429); it must be below 50.0 ms.' */
 export function thresholdSentence(result: ThresholdResult): string {
@@ -34,39 +34,5 @@ export function thresholdSentence(result: ThresholdResult): string {
   const bound = `${COMPARISONS[comparison]} ${formatMetric({ value: limit, unit })}`;
   if (value !== null) return `${metric} was ${measuredText(result)}; it must be ${bound}.`;
   if (verdict !== "inconclusive") return `${metric} must be ${bound}, ${verdict === "met" ? "and" : "but"} ${reason}.`;
-  return `${metric} must be ${bound}, but was not measured: ${reason ?? whyNotMeasured(figure)}.`;
-}
-
-/** What a metric needs, for a result that has no reason of its own. */
-function whyNotMeasured(figure: string): string {
-  if (figure === DEGRADATION_METRIC)
-    return "it needs enough successful requests of each class, both before the first fault and after the last heal";
-  switch (splitMetricName(figure)?.measure) {
-    case "recovery":
-      return "it needs every fault to heal, and every member to serve again";
-    case "staleness":
-    case "outdated":
-    case "age":
-      return "no serializable read succeeded in that interval";
-    case "failover":
-      return "the application got no new holder in this run";
-    case "leader-overlap":
-      return "it needs every member to report its role";
-    case "lease-overrun":
-      return "no abandoned lease could be queried after its TTL";
-    case "lost-leases":
-      return "no keepalive was sent";
-    case "catch-up":
-      return "no member was seen to catch up between a heal and the end of the load";
-    case "cpu":
-    case "warm-cpu":
-      return "it needs successful requests, and the CPU time of every member without a restart";
-    case "memory":
-    case "db-size":
-    case "elections":
-    case "elections-without-fault":
-      return "no member reported it in that interval";
-    default:
-      return "the run did not reach that interval, or had no such requests in it";
-  }
+  return `${metric} must be ${bound}, but was not measured: ${reason ?? measureOf(figure)?.ifUnmeasured ?? UNREACHED}.`;
 }

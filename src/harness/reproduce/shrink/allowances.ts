@@ -7,6 +7,7 @@ import { sum } from "../../../base/sum.ts";
 import { ERROR_RATE_MAX } from "../../checks/liveness/allowances.ts";
 import { ERRORS_MIN } from "../../checks/liveness/error-limits.ts";
 import { seeksCapacity } from "../../checks/liveness/error-rates.ts";
+import { measureOf } from "../../metrics/measures.ts";
 import { readThresholds } from "../../metrics/thresholds.ts";
 import { listDeadlineMsOf, type Phase, type Plan } from "../../model/plan.ts";
 import { effectiveSettings } from "../../plan/effective-settings.ts";
@@ -42,7 +43,7 @@ export function withErrorThresholds(plan: Plan, original: Plan): Plan {
 function allowsErrors(plan: Plan): boolean {
   return readThresholds(plan).thresholds.some(
     ({ figure, comparison, limit }) =>
-      figure.endsWith(".errors") && comparison.startsWith("<") && limit > ERROR_RATE_MAX,
+      measureOf(figure)?.isErrorRate && comparison.startsWith("<") && limit > ERROR_RATE_MAX,
   );
 }
 

@@ -119,7 +119,7 @@ export function thresholdEvidence(result: ThresholdResult): Evidence {
       result.isLowerBound || result.isIncomplete ? "lower-bound" : "too-few-samples",
     ),
     ...(result.isLowerBound && {
-      advice: splitMetricName(result.figure)?.measure === "outage" ? OUTAGE_ADVICE : CUT_SHORT_ADVICE,
+      advice: measureOf(result.figure)?.isOutage ? OUTAGE_ADVICE : CUT_SHORT_ADVICE,
     }),
     ...(result.isIncomplete && { advice: result.hidesCalls ? HIDDEN_CALLS_ADVICE : UNSEEN_CALLS_ADVICE }),
     ...(result.isSparse && { advice: SPARSE_ADVICE }),

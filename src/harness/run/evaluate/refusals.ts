@@ -1,6 +1,6 @@
 /** Tells which missed thresholds follow from requests that the store had to refuse, because they exceed its limits. */
 import { sum } from "../../../base/sum.ts";
-import { MEASURES, measureOf } from "../../metrics/measures.ts";
+import { measureOf } from "../../metrics/measures.ts";
 import { meetsThreshold } from "../../metrics/thresholds.ts";
 import { isRefusalUnder } from "../../model/etcd-errors.ts";
 import { splitMetricName } from "../../model/metric.ts";
@@ -17,11 +17,9 @@ export function limitBehindMiss(
   checked: Pick<Verdict, "outcome">,
 ): ExceededLimit | undefined {
   const { figure, verdict, comparison, value, samples } = result;
-  const measure = measureOf(figure);
+  const { countsRefusals, better, isErrorRate } = measureOf(figure) ?? {};
   const what = splitMetricName(figure)?.what;
-  const isWorsened = comparison.startsWith("<")
-    ? [MEASURES.errors, MEASURES.outage, MEASURES.recovery].some((one) => one === measure)
-    : measure === MEASURES.throughput;
+  const isWorsened = countsRefusals && better === (comparison.startsWith("<") ? "lower" : "higher");
   if (verdict !== "missed" || !isWorsened || what === undefined) return undefined;
   const areRefusalsFrequent = checked.outcome.reasons.some(({ waived }) => waived?.by === "oversized-requests");
   const counted = limits
@@ -29,7 +27,7 @@ export function limitBehindMiss(
     .map((limit) => ({ limit, refusals: refusalsIn(timeline, limit) }))
     .filter(({ refusals }) => refusals > 0);
   if (areRefusalsFrequent) return counted[0]?.limit;
-  if (measure !== MEASURES.errors || value === null || !samples) return undefined;
+  if (!isErrorRate || value === null || !samples) return undefined;
   // The timeline does not count each error by class, so all refusals are taken to be among this threshold's requests.
   const otherErrors = Math.round(value * samples) - sum(counted.map(({ refusals }) => refusals));
   return meetsThreshold(result, Math.max(0, otherErrors) / samples) ? counted[0]?.limit : undefined;

@@ -4,7 +4,8 @@
  */
 
 import { assert } from "../../../base/assert.ts";
-import { splitMetricName } from "../../model/metric.ts";
+import { measureOf } from "../../metrics/measures.ts";
+import { percentileOf, splitMetricName } from "../../model/metric.ts";
 import type { PairedMetric } from "../../model/suite-run.ts";
 import type { ServiceLevel } from "./service-levels.ts";
 
@@ -90,17 +91,16 @@ function requestsOf(name: string): string {
 /** The margin depends only on the new build's run. */
 function ruleOf(level: ServiceLevel, timing: Timing): { readonly factor: number; readonly margin: number } {
   const { name, samples, durationNs, isFaulted } = level;
-  const measure = splitMetricName(name)?.measure;
-  if (measure === "elections") return { factor: ELECTIONS_FACTOR, margin: ELECTIONS_MARGIN };
+  const { subjects, isOutage, isErrorRate } = measureOf(name) ?? {};
+  if (subjects?.includes("cluster")) return { factor: ELECTIONS_FACTOR, margin: ELECTIONS_MARGIN };
   assert(samples > 0 && durationNs > 0, "a compared interval has requests", { name, samples, durationNs });
   const luckNs = LUCK_ELECTION_TIMEOUTS * timing.electionTimeoutNs;
-  if (measure === "outage")
-    return { factor: AVAILABILITY_FACTOR, margin: luckNs + (ARRIVAL_GAPS * durationNs) / samples };
+  if (isOutage) return { factor: AVAILABILITY_FACTOR, margin: luckNs + (ARRIVAL_GAPS * durationNs) / samples };
   const unluckyShare = isFaulted ? Math.min(1, luckNs / durationNs) : 0;
-  if (measure === "errors") return { factor: AVAILABILITY_FACTOR, margin: ERRORS_MARGIN + unluckyShare };
+  if (isErrorRate) return { factor: AVAILABILITY_FACTOR, margin: ERRORS_MARGIN + unluckyShare };
   // The requests during an extra election may all time out. That raises the mean in proportion to their share, and a
   // percentile only if their share reaches its tail.
-  const tailShare = measure === "p50" ? 0.5 : 0.01;
-  const weight = measure === "mean" ? unluckyShare : Number(unluckyShare >= tailShare);
+  const percentile = percentileOf(splitMetricName(name)?.measure ?? "");
+  const weight = percentile === null ? unluckyShare : Number(unluckyShare >= (100 - percentile) / 100);
   return { factor: LATENCY_FACTOR, margin: LATENCY_MARGIN_NS + weight * timing.deadlineNs };
 }

@@ -4,8 +4,8 @@
  */
 
 import { assert } from "../../../base/assert.ts";
+import { measureOf } from "../../metrics/measures.ts";
 import { EXIT } from "../../model/exit.ts";
-import { splitMetricName } from "../../model/metric.ts";
 import { isFailure } from "../../model/outcome.ts";
 import type { PairedMetric } from "../../model/suite-run.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
@@ -95,7 +95,7 @@ function cannotPass(run: Attempt): boolean {
 
 /** Even a run without load counts its elections, which alone would be no comparison. */
 function hasRequests(metrics: readonly { readonly name: string }[]): boolean {
-  return metrics.some(({ name }) => splitMetricName(name)?.measure === "errors");
+  return metrics.some(({ name }) => measureOf(name)?.isErrorRate);
 }
 
 function timingOf({ plan, registry }: Entry): Timing {

@@ -4,7 +4,7 @@
  */
 import { Stalls } from "../../checks/liveness/stalls.ts";
 import type { Span } from "../../metrics/intervals.ts";
-import { MEASURES, type MeasureName, measureOf } from "../../metrics/measures.ts";
+import { measureOf } from "../../metrics/measures.ts";
 import { meetsThreshold } from "../../metrics/thresholds.ts";
 import { splitMetricName } from "../../model/metric.ts";
 import { type Plan, RECOVERY_ELECTIONS } from "../../model/plan.ts";
@@ -13,24 +13,12 @@ import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
 import { effectiveSettings } from "../../plan/effective-settings.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
 
-const EPISODES: readonly MeasureName[] = [
-  "outage",
-  "call-outage",
-  "downtime",
-  "recovery",
-  "catch-up",
-  "failover",
-  "view-lag",
-  "staleness",
-  "age",
-];
-
 /** The outages of two classes of request are the same event if their lengths differ by at most this share. */
 const SAME_OUTAGE_SHARE = 0.2;
 
 /** Whether `value` is an outage, a recovery or a lag that is too far over its upper limit to be measured again. */
 export function isWideMiss({ figure, comparison, limit }: Omit<Threshold, "text">, value: number): boolean {
-  const isEpisode = EPISODES.some((name) => MEASURES[name] === measureOf(figure));
+  const isEpisode = measureOf(figure)?.isEpisode === true;
   return isEpisode && comparison.startsWith("<") && value >= WAIVER_LIMITS.remeasuredFactor * limit;
 }
 
@@ -50,7 +38,7 @@ export function wideMisses(results: readonly ThresholdResult[], samples: Samples
 function stalledNsOf(metric: string, lengthNs: number, samples: Samples, plan: Plan): number {
   const recoveryNs = RECOVERY_ELECTIONS * effectiveSettings(plan).electionTimeoutMs * 1e6;
   const stalls = new Stalls(samples.starvation ?? [], recoveryNs).all;
-  const recorded = measureOf(metric) === MEASURES.outage ? outagesOfLength(lengthNs, samples) : [];
+  const recorded = measureOf(metric)?.isOutage ? outagesOfLength(lengthNs, samples) : [];
   const possible = stalls.spans.map(({ startNs }) => ({ startNs, endNs: startNs + lengthNs }));
   const periods = recorded.length > 0 ? recorded : possible;
   const worstNs = periods.reduce((most, period) => Math.max(most, stalls.sharedNs(period)), 0);

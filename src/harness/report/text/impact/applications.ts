@@ -2,7 +2,7 @@
 
 import { assert } from "../../../../base/assert.ts";
 import { sum } from "../../../../base/sum.ts";
-import type { AppMeasureName } from "../../../metrics/app-measures.ts";
+import { APP_MEASURES, type AppMeasureName } from "../../../metrics/app-measures.ts";
 import type { AppSummary, InstanceSummary, LongestWait, Symptom } from "../../../model/app-samples.ts";
 import { formatDuration, plural } from "../../../model/format.ts";
 import { joinMetricName, WHOLE_RUN } from "../../../model/metric.ts";
@@ -135,7 +135,7 @@ function impactOf(symptom: StatedSymptom, [worst, ...others]: readonly Case[], p
   const { label, measure, text } = KINDS[symptom];
   const { app, interval } = worst;
   // A wait that outlasts its fault is also in the next interval, which is no further case.
-  const [next, ...rest] = measure === "lost-holds" ? others : [];
+  const [next, ...rest] = APP_MEASURES[measure].aggregation === "sum" ? others : [];
   const elsewhere = next && (rest.length === 0 ? whenOf(next) : ` in ${others.length} other intervals`);
   const isNamed = previous?.interval === interval && next === undefined;
   return {

@@ -1,0 +1,48 @@
+/** Finds the periods of a run that may have set a measure's value. Each list begins with the worst one. */
+
+import type { AppSummary } from "../model/app-samples.ts";
+import type { Samples, TimeBucket } from "../model/samples.ts";
+import { lengthOf, type Span } from "./intervals.ts";
+import { SpanSet } from "./span-set.ts";
+
+export function failingPeriods({ timeline }: Samples): readonly Span[] {
+  const failing = (timeline?.buckets ?? []).filter(({ errors }) => errors.some((count) => count > 0));
+  return longestFirst(new SpanSet(failing).spans);
+}
+
+export function outagePeriods({ overview }: Samples): readonly Span[] {
+  return longestFirst([overview?.writeOutage ?? [], overview?.faultOutages ?? []].flat());
+}
+
+export function slowestPeriods({ timeline }: Samples): readonly Span[] {
+  const slowestNs = ({ members }: TimeBucket): number => Math.max(0, ...members.flatMap(({ p99Ns }) => p99Ns ?? []));
+  return (timeline?.buckets ?? []).toSorted((a, b) => slowestNs(b) - slowestNs(a));
+}
+
+export function viewLagPeriods(samples: Samples, app: string): readonly Span[] {
+  return longestFirst(periodsOf(samples, app).flatMap(({ lags }) => lags));
+}
+
+export function callOutagesFirst(samples: Samples, app: string): readonly Span[] {
+  return callIncidents(samples, app).flat();
+}
+
+export function callFailuresFirst(samples: Samples, app: string): readonly Span[] {
+  return callIncidents(samples, app).toReversed().flat();
+}
+
+function callIncidents(samples: Samples, app: string): readonly [outages: readonly Span[], failures: readonly Span[]] {
+  const periods = periodsOf(samples, app);
+  return [
+    longestFirst(periods.flatMap(({ outages }) => outages)),
+    periods.flatMap(({ failures }) => failures).sort((a, b) => b.count - a.count),
+  ];
+}
+
+function periodsOf({ applications = [] }: Samples, name: string): AppSummary["periods"] {
+  return applications.find(({ app }) => app === name)?.periods ?? [];
+}
+
+function longestFirst(spans: readonly Span[]): readonly Span[] {
+  return spans.toSorted((a, b) => lengthOf([b]) - lengthOf([a]));
+}
