@@ -360,7 +360,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/harness/history",
     "src/harness/host",
   ],
-  "src/harness/patterns": ["src/base", "src/harness/model"],
+  "src/harness/patterns": ["src/base", "src/env/node", "src/harness/model"],
   "src/harness/history": ["src/harness/secrets", "src/base", "src/harness/model", "src/harness/patterns"],
   "src/harness/stored": [
     "src/harness/secrets",

@@ -1,9 +1,10 @@
 /** Certificates for 127.0.0.1 and localhost, made by test/support/tls/make.sh. */
-import assert from "node:assert/strict";
-import { existsSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
 
-const FOLDER = folderAbove(import.meta.dirname);
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { PACKAGE_FOLDER } from "../../src/harness/host/package.ts";
+
+const FOLDER = join(PACKAGE_FOLDER, "test/support/tls");
 
 export interface KeyPair {
   readonly key: string;
@@ -29,11 +30,4 @@ export function pemFile(name: string): string {
 
 function read(name: string): string {
   return readFileSync(pemFile(name), "utf8");
-}
-
-/** Finds the fixtures in the source tree by walking up from `from`, because the build does not copy them to dist/. */
-function folderAbove(from: string): string {
-  assert.notEqual(from, dirname(from), "the tests run inside the repository");
-  const folder = join(from, "test", "support", "tls");
-  return existsSync(join(folder, "ca.pem")) ? folder : folderAbove(dirname(from));
 }

@@ -1,13 +1,12 @@
 /** The location and version of the installed faultline package. */
+
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-
-/** Node can run a test straight from the source, which is one folder nearer to the package's root than dist/src is. */
-const PATH_TO_ROOT = import.meta.url.endsWith(".ts") ? "../../../" : "../../../../";
+import { compiledUrl } from "../../env/node/compiled.ts";
 
 /** The package's root folder, which holds dist/src. */
-export const PACKAGE_FOLDER: string = fileURLToPath(new URL(PATH_TO_ROOT, import.meta.url));
+export const PACKAGE_FOLDER: string = fileURLToPath(new URL("../../../../", compiledUrl(import.meta.url)));
 
 export function faultlineVersion(): string {
   const text = readFileSync(join(PACKAGE_FOLDER, "package.json"), "utf8");

@@ -1,7 +1,9 @@
 /** Runs all of a cluster's searches on one thread of their own, so that the load never waits for a user's pattern. */
+
 import { setTimeout as delay } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
 import { messageOf } from "../../base/error-message.ts";
+import { compiledUrl } from "../../env/node/compiled.ts";
 import { type Batch, type Found, UNSEARCHED } from "./search.ts";
 
 /** The CPU time that the thread may use after a signal. Ordinary patterns need far less for the remaining lines. */
@@ -53,7 +55,7 @@ export class PatternThread {
 
   #newWorker(): Worker {
     // The process's own flags may not suit a thread: `--input-type`, for example, would keep it from starting.
-    const worker = new Worker(new URL("./worker.js", import.meta.url), { execArgv: [] });
+    const worker = new Worker(new URL("./worker.js", compiledUrl(import.meta.url)), { execArgv: [] });
     worker.on("message", (found: readonly Found[]) => this.#waiting.shift()?.(found));
     worker.on("error", (error) => this.#fail(error));
     worker.once("online", () => {

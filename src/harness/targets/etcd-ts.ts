@@ -9,6 +9,7 @@ import { nearest } from "../../base/nearest.ts";
 import { MEMBER_NODE_OPTIONS, nodeCommand } from "../../base/node-options.ts";
 import { MUTANT_NAMES } from "../../mutants/names.ts";
 import { CommandFailure, runCommand } from "../host/exec.ts";
+import { PACKAGE_FOLDER } from "../host/package.ts";
 import { type BuildIdentity, buildText } from "../model/build.ts";
 import type { EtcdTsTarget, GitSource, ImageSource, MutantTarget } from "../model/plan.ts";
 import { withBuildErrors } from "./build-errors.ts";
@@ -16,7 +17,7 @@ import { buildHash, fileChecksum } from "./build-hash.ts";
 import { etcdFlags } from "./command-line.ts";
 import { etcdTsMemberImage, etcdTsRestoreTool, findEtcdTsImage } from "./etcd-ts-image.ts";
 import { formatImage, IMAGE_NEEDS_DOCKER, parseImage, whyNotImage } from "./image-spec.ts";
-import { OWN_ROOT, packageIdentity } from "./package-identity.ts";
+import { packageIdentity } from "./package-identity.ts";
 import { buildTsSource } from "./source/build-ts.ts";
 import { pinned } from "./source/pinned.ts";
 import { readSourceFile } from "./source/read-file.ts";
@@ -53,7 +54,7 @@ export const HEALTHY = "healthy";
 /**
  * The folder in which the servers' programs are found by path, because the harness must not import the server's code.
  */
-const SOURCE_ROOT = join(import.meta.dirname, "..", "..");
+const SOURCE_ROOT = join(PACKAGE_FOLDER, "dist", "src");
 
 /** The server of another built package, whose folder is `root`. */
 type FoundPackage = Required<Executable> & { readonly root: string };
@@ -246,7 +247,7 @@ function variantOf(mutant: string | null, { diskHooks = false }: ResolveContext)
 
 async function ownName(mutant: string | null, context: ResolveContext): Promise<BuildName> {
   const label = mutant === null ? "etcd-ts" : `etcd-ts mutant (${mutant})`;
-  return { label, identity: await serverIdentity(OWN_ROOT, context) };
+  return { label, identity: await serverIdentity(PACKAGE_FOLDER, context) };
 }
 
 /**

@@ -13,9 +13,6 @@ const DESCRIBED = /^([0-9a-f]{7,64})(-dirty)?$/;
  */
 export const STAMP_FILE: string = join("dist", "src", "commit.txt");
 
-/** This package's folder. */
-export const OWN_ROOT: string = join(import.meta.dirname, "..", "..", "..", "..");
-
 type GitOptions = Pick<CommandOptions, "environment" | "signal">;
 
 /**

@@ -6,9 +6,11 @@
  * a ring buffer before sending it, so neither a crashed worker nor a killed run leaves a write's effect without the
  * write.
  */
+
 import { Worker } from "node:worker_threads";
 import type { Prng } from "../../../base/prng.ts";
 import type { Clock, Timer } from "../../../env/clock.ts";
+import { compiledUrl } from "../../../env/node/compiled.ts";
 import type { Recorder } from "../../history/recorder.ts";
 import { Merger } from "../../history/relay/merger.ts";
 import type { HostStall } from "../../model/samples.ts";
@@ -144,7 +146,10 @@ export class WorkerPool {
 
   #start(setup: WorkerSetup): Worker {
     // The process's own flags may not suit a thread: `--input-type`, for example, would keep it from starting.
-    const worker = new Worker(new URL("./worker.js", import.meta.url), { workerData: setup, execArgv: [] });
+    const worker = new Worker(new URL("./worker.js", compiledUrl(import.meta.url)), {
+      workerData: setup,
+      execArgv: [],
+    });
     const inbox = new Map<FromWorker["kind"], FromWorker>();
     this.#inboxes.push(inbox);
     worker.on("message", (message: FromWorker) => {

@@ -1,5 +1,6 @@
 /** Assembles the trend dashboard (index.html) from the suite history. */
 
+import { compiledUrl } from "../../../env/node/compiled.ts";
 import type { SeriesStanding } from "../../metrics/trends/standing.ts";
 import { type Trend, trendsOf, withOpenRegression } from "../../metrics/trends/trends.ts";
 import type { SuiteRun } from "../../model/suite-run.ts";
@@ -91,7 +92,7 @@ ${others === null ? null : html`<h2 id="other-runs">Runs outside suites</h2>${ot
 <aside id="chosen" hidden aria-label="selected runs" data-runs="${packed(dashboardData(folder, tables, links))}"><button type="button">Close</button><h2 role="status"></h2><div></div></aside>`;
   return htmlDocument({
     title: "faultline: trend dashboard",
-    script: plotScript(new URL("./browser/main.js", import.meta.url)),
+    script: plotScript(new URL("./browser/main.js", compiledUrl(import.meta.url))),
     style: DASHBOARD_STYLE,
     body,
   });

@@ -1,7 +1,9 @@
 /** Loads Vega and Vega-Lite from the bundle that the build writes next to this file. */
+
 import { createRequire } from "node:module";
 import type * as vega from "vega";
 import type * as vegaLite from "vega-lite";
+import { compiledUrl } from "../../../env/node/compiled.ts";
 
 interface Vega {
   readonly vega: typeof vega;
@@ -10,5 +12,5 @@ interface Vega {
 
 /** Vega takes long to load, and most results have no chart. */
 export function loadVega(): Vega {
-  return createRequire(import.meta.url)("./vega.bundle.cjs") as Vega;
+  return createRequire(compiledUrl(import.meta.url))("./vega.bundle.cjs") as Vega;
 }

@@ -1,6 +1,8 @@
 /** Bundles a page's script from compiled modules, and packs its data. */
+
 import { readFileSync } from "node:fs";
 import { gzipSync } from "node:zlib";
+import { compiledUrl } from "../../../env/node/compiled.ts";
 import { redact } from "../../secrets/known.ts";
 
 const IMPORT = /^import \{([^}]*)\} from "([^"]+)";$/gm;
@@ -14,14 +16,14 @@ export function packed(value: object): string {
 
 /** The script of a page without plots, which opens a collapsed section when a link leads to it. */
 export function foldScript(): string {
-  return plotScript(new URL("./browser/without-plots.js", import.meta.url));
+  return plotScript(new URL("./browser/without-plots.js", compiledUrl(import.meta.url)));
 }
 
 /**
  * The script that makes plots interactive, or one whose `entry` module imports it. The modules may use only named
  * imports and exported declarations.
  */
-export function plotScript(entry: URL = new URL("./browser/main.js", import.meta.url)): string {
+export function plotScript(entry: URL = new URL("./browser/main.js", compiledUrl(import.meta.url))): string {
   const names = new Map<string, string>();
   let script = "";
   const add = (url: URL): string => {

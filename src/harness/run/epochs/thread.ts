@@ -1,6 +1,8 @@
 /** Runs an `EpochChecker` on a thread of its own, so that the load never waits for it. */
+
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
+import { compiledUrl } from "../../../env/node/compiled.ts";
 import type { CheckerSetup, EpochJob, RunSoFar, TrimmedLogs } from "./checker.ts";
 import { EXPOSED_GC, LIMITED_GROWTH } from "./heap-flags.ts";
 
@@ -14,7 +16,10 @@ export class CheckerThread {
     if (setup.header.version === 3) LIMITED_GROWTH.hold(this);
     try {
       // The process's own flags may not suit a thread: `--input-type`, for example, would keep it from starting.
-      this.#worker = new Worker(new URL("./worker.js", import.meta.url), { workerData: setup, execArgv: [] });
+      this.#worker = new Worker(new URL("./worker.js", compiledUrl(import.meta.url)), {
+        workerData: setup,
+        execArgv: [],
+      });
     } catch (error) {
       this.#releaseFlags();
       throw error;

@@ -3,13 +3,15 @@
  * each block followed by `----` and its expected output. `UPDATE=1` rewrites the expected output; review the diff
  * before committing it.
  */
+
 import assert from "node:assert/strict";
-import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
+import { PACKAGE_FOLDER } from "../../../../src/harness/host/package.ts";
 import { COMMANDS, type Command, Scenario } from "./commands.ts";
 
-const FOLDER = findScenarios(import.meta.dirname);
+const FOLDER = join(PACKAGE_FOLDER, "test/etcd/raft/scenarios");
 const UPDATE = process.env["UPDATE"] === "1";
 
 for (const file of readdirSync(FOLDER)
@@ -72,8 +74,3 @@ function run(scenario: Scenario, command: Command): void {
 /**
  * Finds the scenarios in the source tree by searching upwards, since the compiled tests have no .txt files beside them.
  */
-function findScenarios(from: string): string {
-  assert.notEqual(from, dirname(from), "the tests lie inside the repository");
-  const folder = join(from, "test", "etcd", "raft", "scenarios");
-  return existsSync(join(folder, "election.txt")) ? folder : findScenarios(dirname(from));
-}

@@ -1,12 +1,14 @@
 /** Carries of each version, as they were stored. */
+
 import assert from "node:assert/strict";
+import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { Base } from "../../../../src/harness/checks/index/base.ts";
+import { PACKAGE_FOLDER } from "../../../../src/harness/host/package.ts";
 import { loadCarry } from "../../../../src/harness/run/epochs/carry-files.ts";
 import { readCarry } from "../../../../src/harness/stored/epochs/files.ts";
 
-const FOLDER = fileURLToPath(new URL("../../../../../test/harness/run/epochs/stored-run", import.meta.url));
+const FOLDER = join(PACKAGE_FOLDER, "test/harness/run/epochs/stored-run");
 
 test("a carry of version 1 has its keys only in the base once it is loaded", () => {
   assert.equal(readCarry(FOLDER, 4)?.version, 1);

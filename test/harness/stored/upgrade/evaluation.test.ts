@@ -2,14 +2,15 @@
 
 import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
+import { PACKAGE_FOLDER } from "../../../../src/harness/host/package.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { checkRunFolder } from "../../../../src/harness/run/layouts.ts";
 import { readPlan, writePlan } from "../../../../src/harness/stored/run-files.ts";
 import { temporaryFolder } from "../../../support/resources.ts";
 
-const RELEASED = fileURLToPath(new URL("../../../../../test/harness/run/released-run", import.meta.url));
+const RELEASED = join(PACKAGE_FOLDER, "test/harness/run/released-run");
 
 test("a released run is checked for liveness, and its timeouts no longer meet a latency threshold", async (t) => {
   const folder = temporaryFolder(t);

@@ -39,6 +39,6 @@ export function basePodSpec({ pullSecret, nodeSelector = {} }: KubernetesSetting
 
 /** The command that runs one of this package's programs in faultline's image. `program` is the local file's URL. */
 export function imageCommand(program: URL): readonly string[] {
-  const path = program.pathname.slice(program.pathname.lastIndexOf("/dist/src/"));
-  return ["node", "--enable-source-maps", `${IMAGE_ROOT}${path}`];
+  const path = program.pathname.slice(program.pathname.lastIndexOf("/src/"));
+  return ["node", "--enable-source-maps", `${IMAGE_ROOT}/dist${path}`];
 }
