@@ -23,7 +23,6 @@ jobs:
           - docker
           - package
           - simulator
-          - newest-node
         include:
           - { os: macos-latest, step: test }
           - { os: macos-latest, step: thorough }

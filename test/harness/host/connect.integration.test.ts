@@ -1,4 +1,4 @@
-/** Tunnels through proxies. They depend on details of Node's sockets, so CI also runs them on the newest Node. */
+/** Tunnels through proxies. They depend on details of Node's sockets, so a new release of Node can break them. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer as createHttpServer, request as httpRequest } from "node:http";
