@@ -1,7 +1,7 @@
 /** Escapes untrusted text before it reaches a terminal or a CI log. */
 
 /** Matches a control character, including the rest of the sequence if it starts one of `paint`'s colours. */
-const CONTROL = /\p{Cc}(?:\[(?:0|1|31|32|33)m)?/gu;
+const CONTROL = /\p{Cc}(?:\[(?:1|22|31|32|33|39)m)?/gu;
 
 /** The colon or hash sign that would complete a CI log command: `::name` at a line's start, `##[name` anywhere. */
 const LOG_COMMAND = /:(?=:)(?<=^[^\S\n]*:)|#(?<=##)(?=(?:vso)?\[)/gm;

@@ -1,5 +1,6 @@
 /** Tables and colours for terminal output. */
 
+import { styleText } from "node:util";
 import { alignLeft, alignRight, widthOf } from "../../base/columns.ts";
 
 /** By default, aligns the first column left and the others right. A row with a single cell is printed as a heading. */
@@ -25,10 +26,11 @@ export function formatTable(
     .join("\n");
 }
 
-const CODES = { bold: 1, red: 31, green: 32, yellow: 33 } as const;
-
-/** Colours `text`, unless standard output is not a terminal or NO_COLOR is set. */
-export function paint(text: string, colour: keyof typeof CODES): string {
+/**
+ * Colours `text`, unless standard output is not a terminal or NO_COLOR is set. Node's own test would let FORCE_COLOR
+ * override both, and so colour the logs that a suite keeps of its runs.
+ */
+export function paint(text: string, colour: "bold" | "red" | "green" | "yellow"): string {
   const wanted = process.stdout.isTTY === true && (process.env["NO_COLOR"] ?? "") === "";
-  return wanted ? `\u001b[${CODES[colour]}m${text}\u001b[0m` : text;
+  return wanted ? styleText(colour, text, { validateStream: false }) : text;
 }

@@ -180,7 +180,7 @@ export function hashedForms(json: string): readonly string[] {
 /** Replaces the last part of each SUBJECT.INTERVAL.MEASURE in `text`, if it is `measure`. */
 function replaceMeasure(text: string, measure: string, replacement: string): string {
   // Words are split first, because a pattern for a whole name would take quadratic time.
-  const ending = new RegExp(`(?<=\\.[^.]+\\.)${measure.replace(".", "\\.")}(?=(?:\\+[\\d.]+%)?[.,:;)']*$)`);
+  const ending = new RegExp(`(?<=\\.[^.]+\\.)${RegExp.escape(measure)}(?=(?:\\+[\\d.]+%)?[.,:;)']*$)`);
   return text.replaceAll(/[^\s"<>]+/g, (word) => word.replace(ending, replacement));
 }
 

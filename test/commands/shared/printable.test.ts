@@ -1,12 +1,13 @@
 /** Tests the escaping of untrusted text for terminals and CI logs. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { styleText } from "node:util";
 import { printable } from "../../../src/commands/shared/printable.ts";
 
 test("control characters are escaped, except line breaks, tabs and faultline's colours", () => {
   assert.equal(printable("a\u001b[2Jb\u0007\r\u009b2J\u0000"), "a\\u001b[2Jb\\u0007\\u000d\\u009b2J\\u0000");
-  for (const text of ["two\n\tlines", "\u001b[31mINVALID\u001b[0m grün 🚀", "\n[1m"])
-    assert.equal(printable(text), text);
+  const painted = ["bold", "red", "green", "yellow"].map((style) => styleText(style, "a", { validateStream: false }));
+  for (const text of ["two\n\tlines", `${painted.join(" ")} grün 🚀`, "\n[1m"]) assert.equal(printable(text), text);
 });
 
 test("no text can start a CI log command, and JSON keeps its value", () => {

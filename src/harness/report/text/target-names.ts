@@ -34,7 +34,7 @@ export class TargetNames {
       if (target.length - name.length >= SAVED_MIN) this.#names.set(target, name);
     }
     const longestFirst = distinct.toSorted((a, b) => b.length - a.length);
-    const literals = longestFirst.map((target) => target.replaceAll(/[\\^$.*+?()[\]{}|]/g, "\\$&"));
+    const literals = longestFirst.map(RegExp.escape);
     this.#pattern = new RegExp(`(?<![\\w./=-])(?:${literals.join("|")})(?![\\w/-]|\\.\\w)`, "g");
   }
 
