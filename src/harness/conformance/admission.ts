@@ -11,21 +11,24 @@ import { errorText, methodName } from "./exchange.ts";
 import { requestOf } from "./store.ts";
 
 export interface Admission {
-  /** `refused` takes an act of the listener. A timeout and a closed port are `unknown`. */
+  /**
+   * The outcome is `refused` only if the listener itself turned the caller away, with an error or by ending the
+   * connection. A timeout or a closed port is `unknown`, because a member that is slow or down gives the same result.
+   */
   readonly outcome: "admitted" | "refused" | "unknown";
-  /** The response or the error. */
+  /** The response or the error, for the report. */
   readonly text: string;
 }
 
 export interface Protocol {
-  /** The request, as an exchange names it. */
+  /** The name of the request in the report's list of requests and responses. */
   readonly method: string;
   /** Never rejects. `tls` applies if the endpoint is https. */
   attempt(endpoint: string, tls: TlsOptions, timeoutMs: number): Promise<Admission>;
 }
 
 const HTTP_PATH = "/version";
-/** Go answers plaintext on a TLS port with 400, and so does nginx a bad certificate. */
+/** Status 400 counts, because Go sends it for plaintext on a TLS port, and nginx for a bad client certificate. */
 const HTTP_REFUSALS: readonly number[] = [400, 401, 403];
 const GRPC_REFUSALS: readonly number[] = [StatusCode.UNAUTHENTICATED, StatusCode.PERMISSION_DENIED];
 /** Node's codes for a connection that the peer has ended, for a TLS alert, and for a reply that is not HTTP/1. */
@@ -34,7 +37,10 @@ const ENDED_BY_PEER = /^(ECONNRESET|EPIPE|EPROTO|ERR_SSL_.*|HPE_.*)$/;
 export const GRPC: Protocol = { method: methodName(KV.Range), attempt: attemptGrpc };
 export const HTTP: Protocol = { method: `GET ${HTTP_PATH}`, attempt: attemptHttp };
 
-/** Uses no channel, because that reports a refusal, a closed port and its dial timeout with the same status. */
+/**
+ * Opens a connection of its own, because the client library's channel reports a refusal, a closed port and its dial
+ * timeout with the same status.
+ */
 async function attemptGrpc(endpoint: string, tls: TlsOptions, timeoutMs: number): Promise<Admission> {
   const { address, secure } = parseEndpoint(endpoint);
   // The call's deadline must come first, so that only the peer ends the connection.

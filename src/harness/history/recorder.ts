@@ -230,7 +230,7 @@ export class Recorder {
     const { operations } = this;
     const key = operations.texts.keys.text(operations.key.get(id));
     const at = operations.lookBackRevision(id);
-    this.other({
+    this.finishedRequest({
       type: "list",
       member: operations.texts.members.text(operations.member.get(id)),
       request: { from: key, to: `${key}\0`, limit: 0, revision: at, countOnly: false, stream: false },
@@ -397,7 +397,7 @@ export class Recorder {
     this.watchers.push({ type: "watcher", watcher, member, atNs, what, revision, reason, ...detail });
   }
 
-  /** Records a finished lease request. Returns false beyond the limit, as `other` and `call` do. */
+  /** Records a finished lease request. Returns whether the history is still within its limit for those. */
   lease(record: LeaseRecord): boolean {
     this.leases.push(record);
     return this.usage.add("leaseRecords");
@@ -415,15 +415,18 @@ export class Recorder {
     return this.timings.splice(0, later < 0 ? this.timings.length : later);
   }
 
-  /** Records a finished list, compaction or lock request. */
-  other(record: ListRecord | CompactionRecord | LockRecord): boolean {
+  /**
+   * Records a list, a compaction or a lock request together with its outcome, because these have no row in `operations`.
+   * Returns whether the history is still within its limit for that kind of record.
+   */
+  finishedRequest(record: ListRecord | CompactionRecord | LockRecord): boolean {
     this.otherRecords.push(record);
     return record.type === "lock" ? this.usage.add("lockRecords") : this.usage.add("listBytes", bytesOf(record));
   }
 
   /**
-   * Like `other`, for a list that has just arrived, and takes time to decode. Later records stay out of the
-   * history's file until it has its place. `sharedKeys` is the number of its pairs that earlier lists have too.
+   * Records a list whose response has arrived, but takes time to decode. The history's file is in order of arrival, so
+   * later records are held back until then. `sharedKeys` is the number of its pairs that earlier lists have too.
    */
   async list(
     arrived: Omit<ListRecord, "outcome">,

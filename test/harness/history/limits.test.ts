@@ -15,8 +15,12 @@ const CASES: readonly [Resource, number, (recorder: Recorder, turn: number) => v
   ["events", 2, (recorder) => recorder.event(0, 1, { kind: "put", key: 0, value: 0, revision: 2, version: 1 })],
   ["watcherRecords", 2, (recorder) => recorder.watcher(0, 1, "progress", 2, "")],
   ["leaseRecords", 2, (recorder) => recorder.lease({ ...REQUEST, type: "lease", lease: "1", action: "grant" })],
-  ["lockRecords", 2, (recorder) => recorder.other({ ...REQUEST, type: "lock", name: "a", lease: "1", action: "lock" })],
-  ["listBytes", 800, (recorder) => recorder.other({ ...REQUEST, type: "list", request: LIST })],
+  [
+    "lockRecords",
+    2,
+    (recorder) => recorder.finishedRequest({ ...REQUEST, type: "lock", name: "a", lease: "1", action: "lock" }),
+  ],
+  ["listBytes", 800, (recorder) => recorder.finishedRequest({ ...REQUEST, type: "list", request: LIST })],
   ["callBytes", 800, (recorder) => recorder.reserve(1)({ ...REQUEST, type: "compaction", revision: 2 })],
   ["oddResponses", 2, (recorder, raftTerm) => recorder.identity("n1", { clusterId: 1n, memberId: 1n, raftTerm }, 1, 2)],
 ];
@@ -38,7 +42,7 @@ test("lists count by their size, so that large ones reach the limit before they 
   const recorder = new Recorder(NAMES, { limits: { listBytes: 2 ** 20 }, onLimit: (limit) => reached.push(limit) });
   const kvs = Array(5000).fill({ key: "a", value: "1", createRevision: 2, modRevision: 2, version: 1 });
   const outcome = { kind: "ok", revision: 2, count: 5000, more: false, kvs } as const;
-  recorder.other({ ...REQUEST, type: "list", request: LIST, outcome });
+  recorder.finishedRequest({ ...REQUEST, type: "list", request: LIST, outcome });
   assert.deepEqual(reached, ["1 MiB of lists"]);
 });
 
@@ -46,7 +50,7 @@ test("a plugin learns from recording a call whether there is room", () => {
   const recorder = new Recorder(NAMES, { limits: { leaseRecords: 1 } });
   const grant = { ...REQUEST, type: "lease", lease: "1", action: "grant" } as const;
   assert.equal(recorder.call({ ...REQUEST, type: "call", client: 0, request: { kind: "range", key: "a" } }), true);
-  assert.equal(recorder.other({ ...REQUEST, type: "list", request: LIST }), true);
+  assert.equal(recorder.finishedRequest({ ...REQUEST, type: "list", request: LIST }), true);
   assert.deepEqual([recorder.lease(grant), recorder.lease(grant)], [true, false]);
   assert.equal(recorder.lists().calls.length, 1);
 });

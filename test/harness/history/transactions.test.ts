@@ -93,7 +93,8 @@ test("lists and compactions round-trip with every outcome", () => {
     { type: "compaction", member: "n1", revision: 7, ...times, outcome: { kind: "ok" } },
     { type: "compaction", member: "n1", revision: 7, ...times, outcome: { kind: "unknown", reason: "late" } },
   ];
-  for (const record of records) if (record.type === "list" || record.type === "compaction") recorder.other(record);
+  for (const record of records)
+    if (record.type === "list" || record.type === "compaction") recorder.finishedRequest(record);
   assert.deepEqual([...recorder.records()].map(reread), records);
 });
 
@@ -105,7 +106,7 @@ test("lock requests round-trip with every action", () => {
     { ...lock, action: "line", outcome: { kind: "ok", revision: 9, line: ["b2", "a1"] } },
     { ...lock, action: "unlock", outcome: { kind: "unknown", reason: "late" } },
   ];
-  for (const record of records) recorder.other(record);
+  for (const record of records) recorder.finishedRequest(record);
   assert.deepEqual([...recorder.records()].map(reread), records);
 });
 

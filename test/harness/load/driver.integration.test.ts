@@ -459,7 +459,12 @@ test("each watch that starts at the oldest revision receives all events from the
       server.compacted = server.revision;
       const atNs = opened(driver).at(-1)?.atNs as number;
       const compaction = { type: "compaction", member: "n1", revision: server.compacted } as const;
-      driver.recorder.other({ ...compaction, startNs: atNs, endNs: atNs, outcome: { kind: "unknown", reason: "" } });
+      driver.recorder.finishedRequest({
+        ...compaction,
+        startNs: atNs,
+        endNs: atNs,
+        outcome: { kind: "unknown", reason: "" },
+      });
       const left = (): boolean => opened(driver).filter(({ revision }) => revision === server.compacted).length > 3;
       await until(left);
       assert.equal(await driver.watchersCaughtUp(LONG_MS), true);

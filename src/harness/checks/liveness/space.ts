@@ -108,9 +108,15 @@ function mayRaiseAlarm(consequence: Consequence | undefined): boolean {
   return consequence === undefined || consequence.errors?.includes("no-space") === true;
 }
 
-/** Maintenance calls may defragment a database, and a fault that works in steps may replace a member or its data. */
+/**
+ * Whether a fault with this consequence may have made a database smaller, so that its final size does not show whether
+ * it was full earlier. A maintenance call may be a defragmentation. A fault that excuses any single error, and does not
+ * act on the network, may have replaced a member or its data.
+ */
 function mayShrinkDatabase({ errorsDuringCalls, demands, links }: Consequence = {}): boolean {
-  return errorsDuringCalls !== undefined || (demands !== undefined && links === undefined);
+  const makesMaintenanceCalls = errorsDuringCalls !== undefined;
+  const actsOnMembers = demands !== undefined && links === undefined;
+  return makesMaintenanceCalls || actsOnMembers;
 }
 
 function fullStore(sinceNs: number, symptom: string): Evidence {

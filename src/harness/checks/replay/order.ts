@@ -122,7 +122,7 @@ export function checkMonotonicReads(replay: Replay): void {
   }
 }
 
-/** Every revision needs a write. */
+/** Reports each revision that the store has reached, but that no write in the history can have created. */
 export function checkGaps(replay: Replay): void {
   const { history, gaps, classifier } = replay;
   if (replay.unexplained.size === 0) return;
@@ -132,10 +132,11 @@ export function checkGaps(replay: Replay): void {
   for (const gap of replay.unexplained.values()) {
     const { revision, why, isProven } = gap;
     const pins = gaps.observed.pins.get(revision) ?? [];
-    // A watch's own check reports what it did not deliver.
+    // If a write fits the gap but a watch did not deliver it, the watch check reports the missing event instead.
     if (why === "undelivered" || pins.some(({ key }) => replay.sharedKeys.has(key))) continue;
     const witness = gaps.clock.witnessOf(revision);
-    // Members that disagree pin several keys, and the guess may be a write of only one of them.
+    // A pin is a change that some response shows at this revision. Members whose stores have diverged show changes to
+    // different keys, so the anomaly names the key that the search's best guess for this gap writes, if there is one.
     const pin = pins.find(({ key }) => gap.changes.some((change) => change.key === key)) ?? pins[0];
     const source = pin?.source ?? (witness < 0 ? (history.writes[history.writesThrough(revision)] as number) : witness);
     // The anomaly belongs to the strictest check whose responses claim that the revision exists.

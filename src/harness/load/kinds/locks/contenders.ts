@@ -258,7 +258,7 @@ export abstract class Contenders {
   }
 
   protected record(member: number, record: Omit<LockRecord, "type" | "member">): void {
-    this.#context.recorder.other({ type: "lock", ...record, member: this.#nameOf(member) });
+    this.#context.recorder.finishedRequest({ type: "lock", ...record, member: this.#nameOf(member) });
   }
 
   /** The ready connection to a member, or null if there is none. */
