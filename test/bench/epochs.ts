@@ -1,3 +1,11 @@
+/**
+ * Measures the peak memory of checking a generated history in epochs, with recurring bursts of unknown writes.
+ *
+ *   npm run program -- bench/epochs [--operations 100000000] [--baseline 10000000] [--watched] [--smoke]
+ *
+ * The history streams, so the peak after `baseline` operations is that of a history of this length. Exits with 1 unless
+ * every epoch passes, and the final peak is within 1.5 times that one and under 1 GB.
+ */
 import { setImmediate } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { checkEpoch } from "../../src/harness/checks/epochs/step.ts";

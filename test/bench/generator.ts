@@ -1,3 +1,15 @@
+/**
+ * Benchmark of the load generator's CPU time per request beside etcd's own `benchmark` tool (`npm run
+ * bench:generator`). Both keep 100 requests in flight on 10 connections to the same single member, in alternating
+ * rounds after a warm-up. faultline's time includes recording every request, and writing and compressing the history.
+ * Needs Linux, and Go to build the tool once.
+ *
+ * `--smoke` verifies in seconds that everything runs, and builds nothing. `--etcd 3.7.3` makes that release of Go etcd
+ * the server instead of etcd-ts. `--workers N` sets `clients.workers`. `--only put,get-linearizable`, `--rounds N` and
+ * `--total N` (requests per round) select what is measured and for how long. `--json` prints machine-readable results.
+ *
+ * `--watch` measures the CPU time per watch event with 10,000 watchers instead, in runs of `--seconds N`.
+ */
 import { parseArgs } from "node:util";
 import { median } from "../../src/harness/stats/median.ts";
 import { findGoEtcd } from "../../src/harness/targets/go-etcd.ts";

@@ -416,8 +416,8 @@ export class Recorder {
   }
 
   /**
-   * Records a list, a compaction or a lock request together with its outcome, because these have no row in `operations`.
-   * Returns whether the history is still within its limit for that kind of record.
+   * Records a list, a compaction or a lock request together with its outcome, because these have no row in
+   * `operations`. Returns whether the history is still within its limit for that kind of record.
    */
   finishedRequest(record: ListRecord | CompactionRecord | LockRecord): boolean {
     this.otherRecords.push(record);

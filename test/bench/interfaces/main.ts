@@ -1,3 +1,15 @@
+/**
+ * Times each command and each entry of the library as a child process, on a small input and on one ten times as large.
+ *
+ *   npm run program -- bench/interfaces [--seed 1] [--only REGEXP] [--against CHECKOUT] [--list] [--smoke]
+ *
+ * The seed draws the shapes of the inputs. `--only` selects cases by name, and `--against` also times another built
+ * checkout on the same inputs. `--smoke` runs each case once, on its least input. It needs Linux.
+ *
+ * CPU time and peak memory are those of the program's own process. `total` adds the CPU time of its child processes and
+ * of the server that it talks to. `growth` is the ratio of the CPU times without the fixed cost, so 10 is linear, and
+ * more is marked. Exits with 1 if a case of this checkout does not do its work, or grows over 20 times.
+ */
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { PACKAGE_FOLDER } from "../../../src/harness/host/package.ts";

@@ -1,3 +1,4 @@
+/** Constructs hunts, and writes their pages into a temporary folder. */
 import { join } from "node:path";
 import type { StopSignal } from "../../../../../src/harness/model/events.ts";
 import type { Failure } from "../../../../../src/harness/model/failure.ts";
