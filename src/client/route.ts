@@ -107,6 +107,7 @@ export class Route {
       prng: options.prng.fork(),
       dialTimeoutMs,
       messageLimits: options.messageLimits,
+      keepsResponses: true,
       scheme: endpoint.secure ? "https" : "http",
       // A frozen member never closes its side, and the socket would keep the process alive.
       lingerMs: 0,

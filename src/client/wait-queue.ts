@@ -6,6 +6,7 @@
  * A request that timed out may still be applied at any later time, so every delete carries a guard that keeps it from
  * removing the key of a later holder: see `#withdraw` and `release`.
  */
+import { ownedConcat } from "../base/owned-bytes.ts";
 import type { Clock } from "../env/clock.ts";
 import { GrpcError, StatusCode } from "../grpc/status.ts";
 import {
@@ -77,11 +78,11 @@ export class WaitQueue {
   constructor(options: QueueOptions, name: Uint8Array) {
     this.#options = options;
     // "0" is the byte after "/".
-    this.keys = { key: Buffer.concat([name, Buffer.from("/")]), rangeEnd: Buffer.concat([name, Buffer.from("0")]) };
+    this.keys = { key: ownedConcat([name, Buffer.from("/")]), rangeEnd: ownedConcat([name, Buffer.from("0")]) };
   }
 
   keyOf(lease: bigint): Uint8Array {
-    return Buffer.concat([this.keys.key, Buffer.from(BigInt.asIntN(64, lease).toString(16))]);
+    return ownedConcat([this.keys.key, Buffer.from(BigInt.asIntN(64, lease).toString(16))]);
   }
 
   /**

@@ -1,6 +1,7 @@
 /** `client.watch`: watches that resume transparently after a lost connection. */
 
 import { messageOf } from "../base/error-message.ts";
+import { owned } from "../base/owned-bytes.ts";
 import type { Prng } from "../base/prng.ts";
 import type { Clock, Timer } from "../env/clock.ts";
 import type { ClientStream } from "../grpc/connection.ts";
@@ -181,7 +182,8 @@ export class WatchClient {
   }
 
   #add(input: Input<WatchCreateRequest>, handler: WatchHandler, overlaps: boolean): Watching {
-    const request = toMessage(WatchCreateRequest, input, "watch");
+    const given = toMessage(WatchCreateRequest, input, "watch");
+    const request = { ...given, key: owned(given.key), rangeEnd: owned(given.rangeEnd) };
     if (this.#closed) {
       this.#clock.after(0, () => handler.closed(new WatchError("the client is closed")));
       return { cancel() {} };

@@ -14,7 +14,7 @@ export class BodyBuffer {
   append(bytes: Buffer, start: number, end: number): void {
     const length = this.#length + end - start;
     if (length > this.#bytes.length) {
-      const larger = Buffer.allocUnsafe(Math.max(length, 2 * this.#length));
+      const larger = Buffer.allocUnsafeSlow(Math.max(length, 2 * this.#length));
       this.#bytes.copy(larger, 0, 0, this.#length);
       this.#bytes = larger;
     }

@@ -1,6 +1,7 @@
 /** A byte stream whose write queue counts against a memory budget. Evicting it destroys the connection. */
+import { Queue } from "../base/queue.ts";
 import type { ByteStream, StreamHandler } from "../env/streams.ts";
-import type { MemoryAccount, MemoryHolder } from "./memory-account.ts";
+import { BUFFER_OVERHEAD_BYTES, type MemoryAccount, type MemoryHolder } from "./memory-account.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
 
 export class BudgetedStream implements ByteStream, MemoryHolder {
@@ -11,6 +12,8 @@ export class BudgetedStream implements ByteStream, MemoryHolder {
   readonly hasOwnStallTimeout: () => boolean;
   readonly #stream: ByteStream;
   readonly #account: MemoryAccount;
+  /** The value of `#writtenBytes` after each write that is still queued. */
+  readonly #queuedEnds = new Queue<number>();
   #writtenBytes = 0;
 
   constructor(stream: ByteStream, budget: MemoryBudget, hasOwnStallTimeout: () => boolean) {
@@ -45,6 +48,7 @@ export class BudgetedStream implements ByteStream, MemoryHolder {
   write(bytes: Uint8Array): boolean {
     this.#writtenBytes += bytes.length;
     const isWritable = this.#stream.write(bytes);
+    if (this.#stream.queuedBytes > 0) this.#queuedEnds.push(this.#writtenBytes);
     this.#count();
     return isWritable;
   }
@@ -77,6 +81,9 @@ export class BudgetedStream implements ByteStream, MemoryHolder {
   }
 
   #count(): void {
-    this.#account.add(this.#stream.queuedBytes - this.#account.bytes);
+    const { queuedBytes } = this.#stream;
+    const ends = this.#queuedEnds;
+    while (ends.first !== undefined && ends.first <= this.#writtenBytes - queuedBytes) ends.shift();
+    this.#account.add(queuedBytes + ends.length * BUFFER_OVERHEAD_BYTES - this.#account.bytes);
   }
 }

@@ -1,5 +1,7 @@
 /** The transport-independent part of serving one connection's calls: interceptors, handlers, deadlines and statuses. */
+
 import { CodecError, type Pieces } from "../base/codec.ts";
+import { owned } from "../base/owned-bytes.ts";
 import type { Clock } from "../env/clock.ts";
 import type { Trace } from "../env/trace.ts";
 import type { Deadlines } from "./deadlines.ts";
@@ -154,7 +156,7 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
 
   /** Flow control does not bound the backlogs, because a client can open many streams and compress its messages. */
   #addToBacklog(backlog: Uint8Array[], bytes: Uint8Array): void {
-    backlog.push(bytes);
+    backlog.push(owned(bytes));
     this.#backlogBytes += bytes.length + BACKLOG_ENTRY_BYTES;
     if (this.#backlogBytes > this.options.connectionQueueBytes)
       throw new GrpcError(StatusCode.RESOURCE_EXHAUSTED, "too many waiting requests");
@@ -174,6 +176,8 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
     if (!route.method.requestStream) {
       if (call.request !== null) throw new GrpcError(StatusCode.INTERNAL, "more than one request message");
       call.request = route.kind === "unary" ? bytes : HANDED_OVER;
+      // A stream's handler may keep its only request for as long as the stream lasts.
+      if (route.kind === "stream") bytes = owned(bytes);
     }
     if (call.backlog !== null) this.#addToBacklog(call.backlog, bytes);
     else if (route.kind === "stream") call.handler?.message(this.#decode(call, route, bytes));

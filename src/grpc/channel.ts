@@ -23,6 +23,8 @@ export interface ChannelOptions {
   readonly prng: Prng;
   readonly authority?: string;
   readonly messageLimits?: MessageLimits | undefined;
+  /** See `ConnectionOptions`. */
+  readonly keepsResponses?: boolean | undefined;
   /** The `:scheme` of every request. Default: "http". */
   readonly scheme?: "http" | "https";
   /** Timeout for connecting and receiving the server's SETTINGS. Default: 5 s. */
@@ -141,6 +143,7 @@ export class GrpcChannel {
       clock,
       lingerMs,
       messageLimits: this.#options.messageLimits,
+      keepsResponses: this.#options.keepsResponses,
       ...(authority === undefined ? {} : { authority }),
       ...(scheme === undefined ? {} : { scheme }),
     });

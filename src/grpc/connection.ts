@@ -32,6 +32,8 @@ export interface ConnectionOptions {
   /** The `:scheme` of every request: "https" over TLS. Default: "http". */
   readonly scheme?: "http" | "https";
   readonly messageLimits?: MessageLimits | undefined;
+  /** Whether the caller may keep a response's byte fields, which then hold no other message in memory. Default: no. */
+  readonly keepsResponses?: boolean | undefined;
   /** Maximum number of calls waiting for the connection or for a free stream. Further calls fail. Default: 10,000. */
   readonly maxWaitingCalls?: number;
   /** Unsent bytes above which a stream's `send` returns false. Default: 1 MiB. */
@@ -75,7 +77,7 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
     });
     const http2 = this.#http2;
     this.#blocks = new RequestBlocks(http2.encoder, options.scheme ?? "http", options.authority ?? stream.remote);
-    this.#responses = new Responses(this, options.messageLimits?.maxReceiveBytes);
+    this.#responses = new Responses(this, options.messageLimits?.maxReceiveBytes, options.keepsResponses);
     stream.handle({
       data: (bytes) => {
         this.#hasReceived = true;

@@ -108,7 +108,7 @@ export class FrameParser {
       if (this.#headerLength < FRAME_HEADER_BYTES) return offset;
       const length = this.#header.readUIntBE(0, 3);
       this.#checkLength(length);
-      this.#payload = Buffer.allocUnsafe(length);
+      this.#payload = Buffer.allocUnsafeSlow(length);
       this.#payloadLength = 0;
     }
     const payload = this.#payload;

@@ -2,7 +2,9 @@
  * HPACK header compression (RFC 7541). Names and values are latin1 strings, and a field list is a flat array of
  * alternating names and values.
  */
+
 import { assert } from "../base/assert.ts";
+import { ownedConcat } from "../base/owned-bytes.ts";
 import { entryBytes, HpackTable } from "./hpack-table.ts";
 import { huffmanDecode, huffmanDecodedMaxBytes, huffmanEncode, huffmanLength } from "./huffman.ts";
 
@@ -21,7 +23,7 @@ export interface HpackDecoderOptions<Head> {
 }
 
 interface CachedBlock<Head> {
-  readonly block: Buffer;
+  readonly block: Uint8Array;
   readonly generation: number;
   readonly head: Head;
 }
@@ -64,7 +66,7 @@ export class HpackDecoder<Head> {
     const generation = this.#table.generation;
     const head = this.#decodeBlock(bytes, start, end);
     if (generation === this.#table.generation && end - start <= CACHED_BLOCK_MAX_BYTES) {
-      this.#cache[slot] = { block: Buffer.from(bytes.subarray(start, end)), generation, head };
+      this.#cache[slot] = { block: ownedConcat([bytes.subarray(start, end)]), generation, head };
     }
     return head;
   }
@@ -105,6 +107,8 @@ export class HpackDecoder<Head> {
       listBytes += entryBytes(name, value);
       if (listBytes <= limit) fields.push(name, value);
     }
+    // An idle connection must not keep its last read alive.
+    this.#bytes = this.#scratch;
     return this.#options.interpret(fields, listBytes > limit);
   }
 
@@ -216,7 +220,7 @@ export class HpackEncoder {
     if (indexing === "index") this.#table.insert(name, value);
   }
 
-  /** Returns a copy of the encoded block and starts a new one. */
+  /** Returns a copy of the encoded block, in a shared slab, and starts a new one. */
   finish(): Buffer {
     this.#announceResize();
     const block = Buffer.from(this.#target.subarray(0, this.#offset));

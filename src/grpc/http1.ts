@@ -1,4 +1,5 @@
 /** HTTP/1.1 on a gRPC server's port, and the handler interface that it shares with non-gRPC HTTP/2 requests. */
+import { owned } from "../base/owned-bytes.ts";
 import type { ByteStream, StreamPeer } from "../env/streams.ts";
 import type { ErrorReporter } from "./error-reporter.ts";
 import { Http1Error, type Http1Head, NO_RESPONSE } from "./http1-head.ts";
@@ -264,9 +265,7 @@ export class Http1Connection {
   #beginStreaming(response: Http1Response, body: StreamedBody, keepAlive: boolean, chunks: boolean): void {
     const keepOpen = keepAlive && chunks && !this.#draining;
     const coding = chunks ? "transfer-encoding: chunked\r\n" : "";
-    this.#stream.write(
-      Buffer.from(`${headOf(response)}${coding}${keepOpen ? "" : "connection: close\r\n"}\r\n`, "latin1"),
-    );
+    this.#send(Buffer.from(`${headOf(response)}${coding}${keepOpen ? "" : "connection: close\r\n"}\r\n`, "latin1"));
     this.#busy = true;
     this.#stream.resume();
     let isOver = false;
@@ -287,7 +286,7 @@ export class Http1Connection {
       write: (bytes) => {
         if (this.#closed || isOver || bytes.length === 0) return true;
         const size = Buffer.from(`${bytes.length.toString(16)}\r\n`);
-        const isWritable = this.#stream.write(chunks ? Buffer.concat([size, bytes, CRLF]) : bytes);
+        const isWritable = this.#send(chunks ? Buffer.concat([size, bytes, CRLF]) : bytes);
         if (!isWritable) this.#full = true;
         return isWritable;
       },
@@ -308,7 +307,7 @@ export class Http1Connection {
     const keepOpen = keepAlive && !this.#draining;
     const length = `content-length: ${body.length}\r\n`;
     const head = `${headOf(response)}${length}${keepOpen ? "" : "connection: close\r\n"}\r\n`;
-    const writable = this.#stream.write(
+    const writable = this.#send(
       bodiless ? Buffer.from(head, "latin1") : Buffer.concat([Buffer.from(head, "latin1"), body]),
     );
     if (!writable) {
@@ -316,6 +315,11 @@ export class Http1Connection {
       this.#stream.pause();
     }
     if (!keepOpen) this.#close();
+  }
+
+  /** Bytes that wait behind others get memory of their own, because the memory budget counts only their length. */
+  #send(bytes: Uint8Array): boolean {
+    return this.#stream.write(this.#stream.queuedBytes > 0 ? owned(bytes) : bytes);
   }
 
   /** Serves any pipelined requests, then resumes reading. */

@@ -1,9 +1,11 @@
 /**
  * In-process gRPC calls on behalf of one client connection of another protocol (the JSON gateway). They use the same
- * interceptors, handlers, deadlines and per-connection limits as HTTP/2 calls. Responses are not copied: the caller
- * pulls them, still encoded, as fast as its own client reads.
+ * interceptors, handlers, deadlines and per-connection limits as HTTP/2 calls. The caller pulls the
+ * responses, still encoded, as fast as its own client reads.
  */
+
 import type { Method, Pieces } from "../base/codec.ts";
+import { owned, ownedPieces } from "../base/owned-bytes.ts";
 import { Queue } from "../base/queue.ts";
 import { CallRunner, type CallRunnerOptions } from "./call-runner.ts";
 import type { ResponseBudget, SlicedTask } from "./deferred-responses.ts";
@@ -193,9 +195,11 @@ export class LocalCall implements SlicedTask {
     this.#budget.schedule(this);
   }
 
-  enqueue(response: Pieces): void {
-    this.#responses.push(response);
-    for (const piece of response.pieces) this.#rpc.hold(piece);
+  /** Keeps only the message's bytes. Its object may refer to much more than the memory budget counts. */
+  enqueue({ pieces: given, length, done }: Pieces): void {
+    const pieces = done === null ? ownedPieces(given) : given.map(owned);
+    this.#responses.push({ pieces, length, done });
+    for (const piece of pieces) this.#rpc.hold(piece);
     this.wake();
   }
 

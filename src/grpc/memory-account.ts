@@ -1,9 +1,8 @@
 /** Counts the memory that one stream or socket holds for its client, and how long that client has read nothing. */
+import { SHARED_PIECE_MIN_BYTES } from "../base/owned-bytes.ts";
 
-/** Smaller buffers are counted once for each use: looking them up would cost more than the error. */
-const SHARED_MIN_BYTES = 1024;
-/** Approximate heap size of a buffer's object and its place in a queue. It dominates in queues of tiny messages. */
-const BUFFER_OVERHEAD_BYTES = 128;
+/** Approximate heap size of a buffer's objects and its place in a queue. It dominates in queues of tiny messages. */
+export const BUFFER_OVERHEAD_BYTES = 256;
 
 /** A stream or socket that queues data for a client. */
 export interface MemoryHolder {
@@ -65,9 +64,10 @@ export class MemoryAccount {
     return total;
   }
 
+  /** Counts the length of `buffer`, which therefore must not be a small part of a slab: see `owned`. */
   hold(buffer: Uint8Array): void {
     if (this.#isClosed) return;
-    if (buffer.length < SHARED_MIN_BYTES) {
+    if (buffer.length < SHARED_PIECE_MIN_BYTES) {
       this.add(BUFFER_OVERHEAD_BYTES + buffer.length);
       return;
     }

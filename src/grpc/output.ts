@@ -247,12 +247,12 @@ function flushScheduled(output: Output): void {
 
 /** Returns the prefix for an uncompressed gRPC message of this length. */
 export function messagePrefix(length: number): Uint8Array {
-  const prefix = Buffer.allocUnsafe(MESSAGE_PREFIX_BYTES);
+  const prefix = new Uint8Array(MESSAGE_PREFIX_BYTES);
   writeMessagePrefix(prefix, 0, length);
   return prefix;
 }
 
-function writeMessagePrefix(target: Buffer, offset: number, length: number): number {
+function writeMessagePrefix(target: Uint8Array, offset: number, length: number): number {
   target[offset] = 0;
   target[offset + 1] = length >>> 24;
   target[offset + 2] = length >>> 16;

@@ -1,6 +1,8 @@
 /** Encodes the header blocks of a gRPC client's requests. */
+
 import { assert } from "../base/assert.ts";
 import type { Method } from "../base/codec.ts";
+import { owned } from "../base/owned-bytes.ts";
 import type { ClientRpc } from "./client-call.ts";
 import { isMetadata } from "./heads.ts";
 import type { HpackEncoder } from "./hpack.ts";
@@ -13,7 +15,7 @@ const INDEXED_TIMEOUTS_MAX = 8;
 
 interface CachedRequest {
   readonly timeoutMs: number;
-  readonly block: Buffer;
+  readonly block: Uint8Array;
   readonly generation: number;
 }
 
@@ -32,7 +34,7 @@ export class RequestBlocks {
   }
 
   /** Returns the call's header block, which must be sent before another is encoded to keep HPACK in sync. */
-  block(call: ClientRpc): Buffer {
+  block(call: ClientRpc): Uint8Array {
     const timeoutMs = call.options.timeoutMs ?? -1;
     const plain = call.options.metadata === undefined;
     const cached = plain ? this.#blocks.get(call.method) : undefined;
@@ -40,7 +42,7 @@ export class RequestBlocks {
     if (cached !== undefined && cached.generation === generation && cached.timeoutMs === timeoutMs) return cached.block;
     const block = this.#encode(call, timeoutMs);
     if (plain && generation === this.#encoder.generation) {
-      this.#blocks.set(call.method, { timeoutMs, block, generation });
+      this.#blocks.set(call.method, { timeoutMs, block: owned(block), generation });
     }
     return block;
   }

@@ -1,10 +1,11 @@
 /** Encodes the headers and trailers of a gRPC server's responses. */
+import { owned } from "../base/owned-bytes.ts";
 import type { HpackEncoder } from "./hpack.ts";
 import { encodeMessage, type GrpcError, StatusCode } from "./status.ts";
 
 /** An encoded header block that can be reused until the HPACK table changes. */
 interface CachedBlock {
-  block: Buffer;
+  block: Uint8Array;
   generation: number;
 }
 
@@ -28,12 +29,12 @@ export class ResponseBlocks {
     this.#encoder = encoder;
   }
 
-  head(): Buffer {
+  head(): Uint8Array {
     return this.#cached(this.#head, HEAD);
   }
 
   /** Encodes the trailers, or a Trailers-Only response if no headers have been sent. */
-  trailers(error: GrpcError | null, headSent: boolean): Buffer {
+  trailers(error: GrpcError | null, headSent: boolean): Uint8Array {
     if (error === null && headSent) return this.#cached(this.#ok, OK_TRAILERS);
     const encoder = this.#encoder;
     if (!headSent) for (const [name, value] of HEAD) encoder.field(name, value, "index");
@@ -42,14 +43,14 @@ export class ResponseBlocks {
     return encoder.finish();
   }
 
-  #cached(cache: CachedBlock, fields: Fields): Buffer {
+  #cached(cache: CachedBlock, fields: Fields): Uint8Array {
     const encoder = this.#encoder;
     if (cache.generation === encoder.generation) return cache.block;
     const generation = encoder.generation;
     for (const [name, value] of fields) encoder.field(name, value, "index");
     const block = encoder.finish();
     if (generation === encoder.generation) {
-      cache.block = block;
+      cache.block = owned(block);
       cache.generation = generation;
     }
     return block;

@@ -1,5 +1,7 @@
 /** Validates and decodes gRPC responses on the client. */
+
 import { CodecError } from "../base/codec.ts";
+import { owned } from "../base/owned-bytes.ts";
 import type { ClientRpc, UnaryDone } from "./client-call.ts";
 import type { ResponseHead } from "./heads.ts";
 import { MESSAGE_MAX_BYTES, MessageReader } from "./messages.ts";
@@ -21,9 +23,11 @@ export interface ResponseSink {
 export class Responses {
   readonly #sink: ResponseSink;
   readonly #maxBytes: number;
+  readonly #areKept: boolean;
 
-  constructor(sink: ResponseSink, maxBytes: number = MESSAGE_MAX_BYTES) {
+  constructor(sink: ResponseSink, maxBytes: number = MESSAGE_MAX_BYTES, areKept = false) {
     this.#sink = sink;
+    this.#areKept = areKept;
     this.#maxBytes = Math.min(maxBytes, MESSAGE_MAX_BYTES);
   }
 
@@ -87,6 +91,7 @@ export class Responses {
   /** Handles one complete response message. */
   received(call: ClientRpc, bytes: Uint8Array): void {
     if (call.finished) return;
+    if (this.#areKept) bytes = owned(bytes);
     if (call.handler !== null) {
       const response = this.#decode(call, bytes);
       if (!call.finished) call.handler.message(response);

@@ -1,5 +1,7 @@
 /** Outbound HTTP/2 flow control and scheduling between streams. */
+
 import type { Pieces } from "../base/codec.ts";
+import { owned, ownedPieces } from "../base/owned-bytes.ts";
 import { Queue } from "../base/queue.ts";
 import { ConnectionError, ErrorCode } from "./frames.ts";
 import type { Http2Stream } from "./http2-stream.ts";
@@ -64,12 +66,12 @@ export class Sender<S extends Http2Stream> {
       if (last) this.#owner.sent(stream);
       return true;
     }
-    if (stream.framed) this.#enqueue(stream, messagePrefix(item.length));
-    this.#enqueue(stream, item);
+    for (const piece of ownedPieces(stream.framed ? [messagePrefix(item.length), item] : [item]))
+      this.#enqueue(stream, piece);
     return this.#queued(stream, last);
   }
 
-  /** Like `send`, for one message made of several buffers, which are never concatenated. */
+  /** Like `send`, for one message made of several buffers. Large ones are never concatenated. */
   sendPieces(stream: S, { pieces, length, done }: Pieces): boolean {
     if (this.#tryReserveWindow(stream, length)) {
       this.#output.pieces(stream.id, pieces, length);
@@ -77,8 +79,9 @@ export class Sender<S extends Http2Stream> {
       return true;
     }
     if (done !== null) stream.pieceDone = done;
-    this.#enqueue(stream, messagePrefix(length));
-    for (const piece of pieces) this.#enqueue(stream, piece);
+    const framed = [messagePrefix(length), ...pieces];
+    // `done` recognizes its buffers by their identity, so they are not joined.
+    for (const piece of done === null ? ownedPieces(framed) : framed.map(owned)) this.#enqueue(stream, piece);
     return this.#queued(stream, false);
   }
 

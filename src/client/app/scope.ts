@@ -1,5 +1,7 @@
 /** What the parts of the application API share: the raw client, a namespace, and the resources that `close` ends. */
+
 import { prefixEnd } from "../../base/bytes.ts";
+import { owned, ownedConcat } from "../../base/owned-bytes.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { Clock } from "../../env/clock.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
@@ -74,14 +76,14 @@ export class Scope<Value> {
 
   /** The range in the store of the keys with this prefix. Throws TypeError. */
   range(prefix: unknown, label: string): KeyRange {
-    const key = this.#qualify(toBytes(prefix, label, "prefix"));
+    const key = owned(this.#qualify(toBytes(prefix, label, "prefix")));
     // etcd has no empty key; the range from "\0" to "\0" means all keys.
     return { key: key.length === 0 ? new Uint8Array(1) : key, rangeEnd: prefixEnd(key) };
   }
 
   /** The range of the keys `NAME/...`, which hold a lock's waiters, an election's candidates or a service's records. */
   folder(name: unknown, label: string): KeyRange {
-    const key = Buffer.concat([this.key(name, label, "name"), Buffer.from("/")]);
+    const key = ownedConcat([this.key(name, label, "name"), Buffer.from("/")]);
     return { key, rangeEnd: prefixEnd(key) };
   }
 
@@ -102,7 +104,7 @@ export class Scope<Value> {
   }
 
   #qualify(key: Uint8Array): Uint8Array {
-    return this.namespace.length === 0 ? key : Buffer.concat([this.namespace, key]);
+    return this.namespace.length === 0 ? key : ownedConcat([this.namespace, key]);
   }
 }
 

@@ -1,4 +1,5 @@
 /** `etcd.session`: a lease that is kept alive, and the locks, leaderships and service records that depend on it. */
+import { ownedConcat } from "../../base/owned-bytes.ts";
 import type { Timer } from "../../env/clock.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
 import { KeyValue } from "../../proto/gen/mvccpb.ts";
@@ -162,7 +163,7 @@ export class Session {
   async register(service: string, address: string, options: RegisterOptions = {}): Promise<Held> {
     if (typeof address !== "string" || address === "")
       throw new TypeError("register: address must be a non-empty string");
-    const key = Buffer.concat([this.#scope.folder(service, "register").key, Buffer.from(address)]);
+    const key = ownedConcat([this.#scope.folder(service, "register").key, Buffer.from(address)]);
     if (this.#claims.isWanted(key))
       throw new Error(`register: this session has already registered ${service}/${address}`);
     const value = formatRecord({ address, metadata: options.metadata ?? null });

@@ -58,7 +58,9 @@ export class Watcher<Value = string> extends Feed<WatchEvent<Value>> {
       throw new TypeError("watch: fromRevision must be a revision");
     this.#scope = scope;
     this.#range =
-      key === undefined ? scope.range(prefix, "watch") : { key: scope.key(key, "watch"), rangeEnd: new Uint8Array() };
+      key === undefined
+        ? scope.range(prefix, "watch")
+        : { key: asBytes(scope.key(key, "watch")), rangeEnd: new Uint8Array() };
     this.#previous = previous;
     this.#nextRevision = fromRevision;
     this.ready = new Promise((resolve, reject) => {

@@ -12,6 +12,24 @@ import { Readable } from "node:stream";
 const READ_MEMORY = new ArrayBuffer(64 * 1024);
 const READ_BUFFER = Buffer.from(READ_MEMORY);
 
+/**
+ * Small reads are copied into a shared slab of this size. A request that waits keeps its slab alive, and a slab of
+ * Node's pool is eight times as large.
+ */
+const SLAB_BYTES = 8 * 1024;
+let slab = new ArrayBuffer(SLAB_BYTES);
+let slabUsed = 0;
+
+function allocate(length: number): Buffer {
+  if (length > SLAB_BYTES / 2) return Buffer.allocUnsafeSlow(length);
+  if (slabUsed + length > SLAB_BYTES) {
+    slab = Buffer.allocUnsafeSlow(SLAB_BYTES).buffer;
+    slabUsed = 0;
+  }
+  slabUsed += length;
+  return Buffer.from(slab, slabUsed - length, length);
+}
+
 /** libuv's handle of a socket. Node does not document it, so everything here also works without it. */
 interface WithHandle {
   _handle?: { readonly fd?: number } | null;
@@ -56,7 +74,7 @@ export class DirectSocket extends net.Socket {
 
   /** Returns false to stop reading. */
   #received(length: number): boolean {
-    const bytes = Buffer.allocUnsafe(length);
+    const bytes = allocate(length);
     bytes.set(new Uint8Array(READ_MEMORY, 0, length));
     if (this.readableFlowing !== true || this.readableLength > 0) return this.push(bytes);
     this.emit("data", bytes);

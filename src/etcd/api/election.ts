@@ -5,7 +5,7 @@ import { PutRequest } from "../../proto/gen/etcdserverpb.ts";
 import { EventType } from "../../proto/gen/mvccpb.ts";
 import { Election } from "../../proto/gen/rpc.ts";
 import type { LeaderKey, LeaderResponse } from "../../proto/gen/v3electionpb.ts";
-import { createRevisionIs, operation, WaitQueue, type WaitQueueOptions } from "./wait-queue.ts";
+import { createRevisionIs, operation, WaitQueue, type WaitQueueOptions, waiting } from "./wait-queue.ts";
 
 const NO_LEADER_GIVEN = new GrpcError(StatusCode.UNKNOWN, '"leader" field must be provided');
 const NO_LEADER = new GrpcError(StatusCode.UNKNOWN, "election: no leader");
@@ -13,7 +13,7 @@ const NOT_LEADER = new GrpcError(StatusCode.UNKNOWN, "election: not leader");
 
 /** Registers the Election methods. The oldest key in the wait queue is the leader, and observers see its value. */
 export function serveElection(server: GrpcServer, options: WaitQueueOptions): void {
-  server.unary(Election.Campaign, async ({ name, lease, value }, call) => {
+  server.unary(waiting(Election.Campaign), async ({ name, lease, value }, call) => {
     const queue = new WaitQueue(options, name, call);
     const entry = await queue.enqueue(lease, value);
     if ((await queue.waitUntilFirst(entry)) === null) throw NOT_LEADER;

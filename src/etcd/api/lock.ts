@@ -4,7 +4,7 @@ import { GrpcError, StatusCode } from "../../grpc/status.ts";
 import { DeleteRangeRequest } from "../../proto/gen/etcdserverpb.ts";
 import { Lock } from "../../proto/gen/rpc.ts";
 import { unwrapResult } from "./backend-interfaces.ts";
-import { WaitQueue, type WaitQueueOptions } from "./wait-queue.ts";
+import { WaitQueue, type WaitQueueOptions, waiting } from "./wait-queue.ts";
 
 const EMPTY_VALUE = new Uint8Array(0);
 const EXPIRED = new GrpcError(StatusCode.UNKNOWN, "mutex: session is expired");
@@ -14,7 +14,7 @@ const EXPIRED = new GrpcError(StatusCode.UNKNOWN, "mutex: session is expired");
  * or by lease expiry.
  */
 export function serveLock(server: GrpcServer, options: WaitQueueOptions): void {
-  server.unary(Lock.Lock, async ({ name, lease }, call) => {
+  server.unary(waiting(Lock.Lock), async ({ name, lease }, call) => {
     const queue = new WaitQueue(options, name, call);
     const entry = await queue.enqueue(lease, EMPTY_VALUE);
     const header = await queue.waitUntilFirst(entry);

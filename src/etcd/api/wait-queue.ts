@@ -3,6 +3,8 @@
  * the lease id in hex. The key with the lowest create revision holds the lock or leads. The others wait until all older
  * keys are deleted.
  */
+import type { Method } from "../../base/codec.ts";
+import { owned, ownedConcat } from "../../base/owned-bytes.ts";
 import type { ServerCall } from "../../grpc/server.ts";
 import {
   CompareResult,
@@ -66,21 +68,21 @@ const NO_END = new Uint8Array(0);
 /** One caller's view of the wait queue for one name. */
 export class WaitQueue {
   readonly #options: WaitQueueOptions;
-  readonly #prefix: Buffer;
+  readonly #prefix: Uint8Array;
   readonly #call: ServerCall;
   /** The caller's own key, once it has one. */
   #key: Uint8Array | null = null;
 
   constructor(options: WaitQueueOptions, name: Uint8Array, call: ServerCall) {
     this.#options = options;
-    this.#prefix = Buffer.concat([name, Buffer.from("/")]);
+    this.#prefix = ownedConcat([name, Buffer.from("/")]);
     this.#call = call;
   }
 
   /** Creates the lease's key in the queue, or reuses it if it exists. In both cases the key ends up holding `value`. */
   async enqueue(lease: bigint, value: Uint8Array): Promise<QueueEntry> {
     const id = lease === 0n ? await this.#grant() : lease;
-    const key = Buffer.concat([this.#prefix, Buffer.from(hexOf(id))]);
+    const key = ownedConcat([this.#prefix, Buffer.from(hexOf(id))]);
     const put: RequestOp = operation("requestPut", PutRequest.create({ key, value, lease: id }));
     const { header, succeeded, responses } = await this.txn({
       compare: [createRevisionIs(key, 0)],
@@ -194,7 +196,7 @@ export class WaitQueue {
 
   /** The key range of the whole queue: all keys with the prefix `name/`. */
   get keys(): Pick<RangeRequest, "key" | "rangeEnd"> {
-    const rangeEnd = Buffer.from(this.#prefix);
+    const rangeEnd = ownedConcat([this.#prefix]);
     // 0x30 is the byte after "/".
     rangeEnd[rangeEnd.length - 1] = 0x30;
     return { key: this.#prefix, rangeEnd };
@@ -244,6 +246,11 @@ export class WaitQueue {
   async #grant(): Promise<bigint> {
     return unwrap(await this.#options.leases.grant({ ttl: TTL_SECONDS, id: 0n })).id;
   }
+}
+
+/** For a method whose calls may wait for long: a request then keeps only its own bytes in memory. */
+export function waiting<Request, Response>(method: Method<Request, Response>): Method<Request, Response> {
+  return { ...method, request: { ...method.request, decode: (bytes) => method.request.decode(owned(bytes)) } };
 }
 
 export function operation<Kind extends NonNullable<RequestOp["request"]>["kind"]>(

@@ -2,7 +2,9 @@
  * RangeStreams that are not in key order. Such a result must be read in full before its first chunk, and stays in
  * memory until the client has read it.
  */
+
 import { assert } from "../../base/assert.ts";
+import { owned } from "../../base/owned-bytes.ts";
 import type { RangeResponse } from "../../proto/gen/etcdserverpb.ts";
 import type { BufferAccount } from "../model.ts";
 import { EncodedRange } from "./encoded-range.ts";
@@ -15,7 +17,7 @@ import type { RangeChunk, RangeChunks } from "./range-stream.ts";
 export function sortedChunks(result: RangeResponse, turn: () => Promise<void>, account?: BufferAccount): RangeChunks {
   assert(result instanceof EncodedRange, "a sorted range is encoded");
   const { header, more, count } = result;
-  const unsent = result.pieces.slice(0, -1).reverse();
+  const unsent = result.pieces.slice(0, -1).map(owned).reverse();
   for (const piece of unsent) account?.hold(piece);
   return {
     turn,

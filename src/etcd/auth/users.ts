@@ -5,6 +5,7 @@
  *
  * Only the applier calls the mutating methods (`enable`, `addUser`, ...). They return null on success, or an error.
  */
+import { owned, ownedConcat } from "../../base/owned-bytes.ts";
 import { PermissionType, Role, User } from "../../proto/gen/authpb.ts";
 import type { InternalRaftRequest } from "../../proto/gen/etcdserverpb.ts";
 import type { Bucket, BucketReader } from "../backend/backend.ts";
@@ -219,7 +220,10 @@ export class Users {
     if (isTooLong(name)) return ETCD_ERRORS.requestTooLarge;
     if (this.#users.has(name)) return ETCD_ERRORS.userExists;
     const options = { noPassword: password === null };
-    this.#saveUser(name, User.create({ name: Buffer.from(name), password: password ?? new Uint8Array(0), options }));
+    this.#saveUser(
+      name,
+      User.create({ name: owned(Buffer.from(name)), password: owned(password ?? new Uint8Array(0)), options }),
+    );
     return this.#changed();
   }
 
@@ -235,7 +239,7 @@ export class Users {
   changePassword(name: string, password: Uint8Array): EtcdError | null {
     const user = this.#users.get(name);
     if (user === undefined) return ETCD_ERRORS.userNotFound;
-    this.#saveUser(name, { ...user, password: user.options?.noPassword ? new Uint8Array(0) : password });
+    this.#saveUser(name, { ...user, password: user.options?.noPassword ? new Uint8Array(0) : owned(password) });
     this.#watcher?.loggedOut(name);
     return this.#changed();
   }
@@ -262,7 +266,7 @@ export class Users {
     if (name === "") return ETCD_ERRORS.roleEmpty;
     if (isTooLong(name)) return ETCD_ERRORS.requestTooLarge;
     if (this.#roles.has(name)) return ETCD_ERRORS.roleExists;
-    this.#saveRole(name, Role.create({ name: Buffer.from(name) }));
+    this.#saveRole(name, Role.create({ name: owned(Buffer.from(name)) }));
     return this.#changed();
   }
 
@@ -283,7 +287,7 @@ export class Users {
     const role = this.#roles.get(name);
     if (role === undefined) return ETCD_ERRORS.roleNotFound;
     // Copy the keys: they are views into the request's buffer.
-    const granted = { permType: permission.permType, key: Buffer.from(key), rangeEnd: Buffer.from(rangeEnd) };
+    const granted = { permType: permission.permType, key: ownedConcat([key]), rangeEnd: ownedConcat([rangeEnd]) };
     const at = role.keyPermission.findIndex((other) => hasSameRange(other, permission));
     // The sort is stable, so older permissions with the same key come first, as in etcd.
     const keyPermission =

@@ -1,10 +1,12 @@
 /**
  * Tracks pending writes. Each completes exactly once: when its entry is applied locally, or when it fails or times out.
  */
+
 import { assert } from "../../base/assert.ts";
 import { equalBytes } from "../../base/bytes.ts";
 import type { MemberId, Term } from "../../base/ids.ts";
-import { InternalRaftRequest } from "../../proto/gen/etcdserverpb.ts";
+import { InternalRaftRequest, writeInternalRaftRequest } from "../../proto/gen/etcdserverpb.ts";
+import { Writer } from "../../proto/writer.ts";
 import type { Outcome } from "../apply/applier.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import { ANONYMOUS, type Caller, type DropReason, ENTRY_MAX_BYTES } from "../model.ts";
@@ -42,6 +44,8 @@ export interface Disruptions {
  * cost.
  */
 const NO_COMMAND: InternalRaftRequest = InternalRaftRequest.create();
+/** Entries stay in the log for long. Among the blocks of responses, each could keep a whole block alive. */
+const entryWriter = new Writer();
 const PENDING_MAX = 20_000;
 const PENDING_MAX_BYTES = 256 * 1024 * 1024;
 const TIME_BITS = 40;
@@ -98,7 +102,9 @@ export class Proposals {
     const id = this.#lastId + 1;
     const { username, authRevision } = command.header ?? ANONYMOUS;
     const header = { id: (this.#prefix << SUFFIX_BITS) | BigInt(id), username, authRevision };
-    const data = InternalRaftRequest.encode({ ...NO_COMMAND, ...command, header });
+    entryWriter.reset();
+    writeInternalRaftRequest(entryWriter, { ...NO_COMMAND, ...command, header });
+    const data = entryWriter.take();
     if (data.length > Math.min(this.#limits.requestMaxBytes, ENTRY_MAX_BYTES)) {
       this.#fail(callback, ETCD_ERRORS.requestTooLarge);
       return null;

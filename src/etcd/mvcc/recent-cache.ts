@@ -2,12 +2,16 @@
  * Caches the decoded newest versions of recently read or written keys, so that hot keys need no storage read. It
  * approximates LRU with two generations: when the younger is full, it becomes the older, and the older is dropped.
  */
+
 import { assert } from "../../base/assert.ts";
+import { Slabs } from "../../base/shared-bytes.ts";
 import type { StoredKeyValue } from "../model.ts";
 import type { Slot } from "./key-table.ts";
 
 /** The limit for each of the cache's two generations. */
 const BYTES_MAX = 4 * 1024 * 1024;
+const COPIED_MAX_BYTES = 1024;
+const READ = new Slabs();
 
 export class RecentCache {
   #younger = new Map<Slot, StoredKeyValue>();
@@ -30,9 +34,17 @@ export class RecentCache {
     return kv;
   }
 
+  /** Like `keep`, for a version that was read. It is copied, because it would outlive the rest of its slab. */
+  keepRead(slot: Slot, kv: StoredKeyValue): void {
+    if (this.#younger.get(slot) === kv) return;
+    const { key, createRevision, modRevision, version, value, lease } = kv;
+    // A large version has a buffer of its own.
+    if (key.length + value.length > COPIED_MAX_BYTES) this.keep(slot, kv);
+    else this.keep(slot, { key: READ.copy(key), createRevision, modRevision, version, value: READ.copy(value), lease });
+  }
+
   /** Caches `kv` as the key's newest version. */
   keep(slot: Slot, kv: StoredKeyValue): void {
-    if (this.#younger.get(slot) === kv) return;
     this.#younger.set(slot, kv);
     if (slot > this.#highest) this.#highest = slot;
     this.#bytes += kv.key.length + kv.value.length;

@@ -4,7 +4,7 @@
  */
 import { AssertionError, assert } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
-import { copyOf } from "../../base/shared-bytes.ts";
+import { Slabs } from "../../base/shared-bytes.ts";
 import { KeyValue } from "../../proto/gen/mvccpb.ts";
 import { Reader } from "../../proto/reader.ts";
 import { SHARED_MAX_BYTES } from "../../proto/writer.ts";
@@ -46,11 +46,14 @@ interface StoredBytes {
   readonly value: Uint8Array;
 }
 
+/** The write buffer and the cache of recent versions both drop puts in the order of their writing. */
+const WRITTEN = new Slabs();
+
 /** Stores a put. */
 export function writeVersion(storage: StoreStorage, main: Revision, sub: number, change: KeyValue): StoredKeyValue {
   // A small message shares its buffer with short-lived ones and would keep it alive, so it is copied.
   const message = KeyValue.encode(change);
-  const encoded = message.length > SHARED_MAX_BYTES ? message : copyOf(message, 0, message.length);
+  const encoded = message.length > SHARED_MAX_BYTES ? message : WRITTEN.copy(message);
   storage.put(KEY_BUCKET, revisionKey(main, sub, false), encoded);
   // Decode the stored bytes, so that the result does not keep the request's buffer alive.
   return decodeVersion(encoded, main);

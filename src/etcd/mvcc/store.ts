@@ -186,7 +186,7 @@ export class MvccStore implements StoreView {
     if (slot === null || version === null) return null;
     const kv = this.#load(slot, version);
     // Only point reads fill the cache: a single range would evict all hot keys.
-    if (version.main === this.#table.main(slot)) this.#recent.keep(slot, kv);
+    if (version.main === this.#table.main(slot)) this.#recent.keepRead(slot, kv);
     return kv;
   }
 

@@ -5,12 +5,14 @@
  *
  * Watchers that arrive during a pass over the revision share the next pass, instead of starting one each.
  */
+
 import type { Revision } from "../../base/ids.ts";
+import { ownedConcat } from "../../base/owned-bytes.ts";
 import { keyName } from "../mvcc/key.ts";
 import type { ReadLimit, RevisionReader } from "../mvcc/view.ts";
 import { groupName } from "./live.ts";
 import { RangeIndex } from "./range-index.ts";
-import { type EncodedHeader, joined, type OutgoingResponse, piecedResponse, SharedChange } from "./responses.ts";
+import { type EncodedHeader, type OutgoingResponse, piecedResponse, SharedChange } from "./responses.ts";
 import type { StreamWatcher } from "./stream.ts";
 import { type WatchFilter, wants } from "./watcher.ts";
 
@@ -62,7 +64,7 @@ class Group {
 
   endPiece(): void {
     if (this.#events.length === 0) return;
-    this.fragments.at(-1)?.push(joined(this.#events));
+    this.fragments.at(-1)?.push(ownedConcat(this.#events));
     this.#events = [];
   }
 }

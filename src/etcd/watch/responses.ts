@@ -3,16 +3,13 @@
  * once, and each watch id when its watch is created. So an additional watcher costs no encoding and almost no memory:
  * its response is the id followed by the shared bytes.
  */
+
 import { assert } from "../../base/assert.ts";
 import type { Pieces } from "../../base/codec.ts";
+import { concatInto, ownedConcat, ownedPieces, SHARED_PIECE_MIN_BYTES } from "../../base/owned-bytes.ts";
 import { type ResponseHeader, WatchResponse } from "../../proto/gen/etcdserverpb.ts";
 import { type Event, EventType } from "../../proto/gen/mvccpb.ts";
 import type { StoredKeyValue } from "../model.ts";
-
-/** Larger responses bypass Node's buffer pool, so that retaining one does not retain a whole pool slab. */
-const POOLED_MAX_BYTES = 2048;
-/** Up to this size, copying in a loop is faster than calling `set`. */
-const COPY_LOOP_MAX_BYTES = 32;
 
 /** A watch id with its protobuf encoding cached. */
 export class WatchId {
@@ -21,7 +18,7 @@ export class WatchId {
 
   constructor(value: bigint) {
     this.value = value;
-    this.encoded = WatchResponse.encode(WatchResponse.create({ watchId: value }));
+    this.encoded = ownedConcat([WatchResponse.encode(WatchResponse.create({ watchId: value }))]);
   }
 }
 
@@ -67,27 +64,43 @@ export function piecedResponse(
   parts: readonly Uint8Array[],
 ): OutgoingResponse {
   const pieces = [watchId.encoded, fragment ? joined([head.encoded, FRAGMENT]) : head.encoded, ...parts];
-  return encodedResponse({ header: head.header, watchId: watchId.value, fragment }, pieces);
+  return new EncodedResponse(WatchResponse.create({ header: head.header, watchId: watchId.value, fragment }), pieces);
 }
 
-/** Returns a response that keeps only its own bytes in memory. An `EventList` keeps all events of its batch. */
+/** Returns a response that keeps only its own bytes in memory: no slab, nor the other events of its batch. */
 export function selfContained(response: OutgoingResponse): OutgoingResponse {
-  if (!(response instanceof EventResponse)) return response;
-  const { header, watchId, fragment, pieces } = response;
-  return encodedResponse({ header, watchId, fragment }, pieces);
+  return new EncodedResponse(response, ownedPieces(response.pieces));
 }
 
-/** Builds a response from pieces that each hold whole fields. `events` decodes them on every access. */
-function encodedResponse(fields: Partial<WatchResponse>, pieces: readonly Uint8Array[]): OutgoingResponse {
-  return {
-    ...WatchResponse.create(fields),
-    pieces,
-    length: pieces.reduce((sum, { length }) => sum + length, 0),
-    done: null,
-    get events() {
-      return pieces.flatMap((piece) => WatchResponse.decode(piece).events);
-    },
-  };
+/** A response whose pieces each hold whole fields. */
+class EncodedResponse implements OutgoingResponse {
+  readonly header: ResponseHeader | null;
+  readonly watchId: bigint;
+  readonly created: boolean;
+  readonly canceled: boolean;
+  readonly compactRevision: number;
+  readonly cancelReason: string;
+  readonly fragment: boolean;
+  readonly pieces: readonly Uint8Array[];
+  readonly length: number;
+  readonly done = null;
+
+  constructor(fields: Omit<WatchResponse, "events">, pieces: readonly Uint8Array[]) {
+    this.header = fields.header;
+    this.watchId = fields.watchId;
+    this.created = fields.created;
+    this.canceled = fields.canceled;
+    this.compactRevision = fields.compactRevision;
+    this.cancelReason = fields.cancelReason;
+    this.fragment = fields.fragment;
+    this.pieces = pieces;
+    this.length = pieces.reduce((sum, { length }) => sum + length, 0);
+  }
+
+  /** Decodes the events on every access. */
+  get events(): readonly Event[] {
+    return this.pieces.flatMap((piece) => WatchResponse.decode(piece).events);
+  }
 }
 
 /** A response with events. One is created per watcher, so it holds only references to the shared parts. */
@@ -294,15 +307,11 @@ export class EventList {
   }
 }
 
-export function joined(parts: readonly Uint8Array[]): Uint8Array {
-  let length = 0;
-  for (const part of parts) length += part.length;
-  const whole = length > POOLED_MAX_BYTES ? Buffer.allocUnsafeSlow(length) : Buffer.allocUnsafe(length);
-  let at = 0;
-  for (const part of parts) {
-    if (part.length > COPY_LOOP_MAX_BYTES) whole.set(part, at);
-    else for (let i = 0; i < part.length; i++) whole[at + i] = part[i] as number;
-    at += part.length;
-  }
-  return whole;
+/** A small result is in Node's pool, and each queue copies it. A large one is shared by the queues that hold it. */
+function joined(parts: readonly Uint8Array[]): Uint8Array {
+  return concatInto(allocate, parts);
+}
+
+function allocate(length: number): Uint8Array {
+  return length < SHARED_PIECE_MIN_BYTES ? Buffer.allocUnsafe(length) : Buffer.allocUnsafeSlow(length);
 }

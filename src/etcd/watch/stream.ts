@@ -144,8 +144,9 @@ export class WatchStream {
     // A sink may close the stream from inside `send`.
     if (this.#closed) return;
     if (this.#blocked) {
-      this.#unsent.push(selfContained(message));
-      for (const piece of message.pieces) this.#sink.account?.hold(piece);
+      const unsent = selfContained(message);
+      this.#unsent.push(unsent);
+      for (const piece of unsent.pieces) this.#sink.account?.hold(piece);
     } else if (!this.#sink.send(message)) this.#blocked = true;
   }
 
