@@ -1,8 +1,10 @@
 /** Ends a long wait early, on a deadline or an abort signal. */
+
 import type { Clock, Timer } from "../env/clock.ts";
 import { GrpcError, StatusCode } from "../grpc/status.ts";
 import { onAbort, type Signal } from "./callbacks.ts";
 import { cancelled } from "./errors.ts";
+import { Known } from "./options.ts";
 import { TIMEOUT_MAX_MS, toTimeoutMs } from "./request.ts";
 
 export interface WaitOptions {
@@ -11,6 +13,9 @@ export interface WaitOptions {
   /** Ends the wait. */
   readonly signal?: Signal | undefined;
 }
+
+/** @internal */
+export const WAIT_OPTIONS: Known<WaitOptions> = new Known<WaitOptions>({ timeoutMs: true, signal: true });
 
 /**
  * Cancels a wait on a timeout or an abort signal. Call `dispose` to release its timer and signal listener.

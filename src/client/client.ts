@@ -1,4 +1,5 @@
 /** The etcd client, with its network, clock and PRNG injected. node.ts supplies the real ones. */
+
 import type { Prng } from "../base/prng.ts";
 import type { Clock, Timer } from "../env/clock.ts";
 import type { StreamNetwork } from "../env/streams.ts";
@@ -15,6 +16,7 @@ import { KvClient } from "./kv.ts";
 import { LeaseClient } from "./lease.ts";
 import { Login } from "./login.ts";
 import { MaintenanceClient } from "./maintenance.ts";
+import { refuseOptions } from "./options.ts";
 import { toTimeoutMs } from "./request.ts";
 import { Caller } from "./retry.ts";
 import type { RouteOptions } from "./route.ts";
@@ -135,7 +137,8 @@ export class EtcdClient {
   }
 
   /** Closes all connections. Watches end, keepalives stop (leases are not revoked), and calls in flight reject. */
-  close(): void {
+  close(...none: []): void {
+    refuseOptions(none, "close");
     this.#sync?.cancel();
     this.watch.close();
     this.lease.close();

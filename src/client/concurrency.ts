@@ -2,6 +2,7 @@
  * `client.locks` and `client.elections`. They use the messages of etcd's Lock and Election services, but are
  * implemented in the client (wait-queue.ts).
  */
+
 import { GrpcError, StatusCode } from "../grpc/status.ts";
 import type { ResponseHeader } from "../proto/gen/etcdserverpb.ts";
 import { EventType } from "../proto/gen/mvccpb.ts";
@@ -16,9 +17,10 @@ import {
 } from "../proto/gen/v3electionpb.ts";
 import type { LockResponse, UnlockResponse } from "../proto/gen/v3lockpb.ts";
 import { isolated } from "./callbacks.ts";
-import { Cancellation, type WaitOptions } from "./cancellation.ts";
+import { Cancellation, WAIT_OPTIONS, type WaitOptions } from "./cancellation.ts";
+import { Known, refuseOptions } from "./options.ts";
 import { type Bytes, type Input, toBytes, toMessage } from "./request.ts";
-import type { CallOptions } from "./retry.ts";
+import { CALL_OPTIONS, type CallOptions } from "./retry.ts";
 import { compare, op } from "./txn.ts";
 import { follow, type QueueOptions, release, WaitQueue } from "./wait-queue.ts";
 
@@ -43,6 +45,7 @@ export class LockClient {
    * rejects, or resolves if it got the lock first.
    */
   async lock(name: Bytes, lease: bigint, options?: WaitOptions): Promise<LockResponse> {
+    WAIT_OPTIONS.check(options, "lock");
     const request = toMessage(CampaignRequest, { name, lease }, "lock");
     const { header, leader } = await acquire(this.#options, request, options);
     return { header, key: leader.key };
@@ -50,6 +53,7 @@ export class LockClient {
 
   /** Releases a lock, given the key that `lock` returned. */
   async unlock(key: Bytes, options?: CallOptions): Promise<UnlockResponse> {
+    CALL_OPTIONS.check(options, "unlock");
     return { header: await release(this.#options.caller, toBytes(key, "unlock", "key"), () => true, options) };
   }
 }
@@ -60,6 +64,8 @@ export interface LeaderHandler {
   /** The last callback, called exactly once. `error` is null after `cancel`. */
   closed(error: GrpcError | null): void;
 }
+
+const LEADER_HANDLER = new Known<LeaderHandler>({ leader: true, closed: true }, "callback");
 
 /**
  * Leader elections. Every method that returns a promise rejects with GrpcError, or with TypeError for an invalid
@@ -78,11 +84,13 @@ export class ElectionClient {
    * work as in `lock`.
    */
   async campaign(name: Bytes, lease: bigint, value: Bytes, options?: WaitOptions): Promise<CampaignResponse> {
+    WAIT_OPTIONS.check(options, "campaign");
     return acquire(this.#options, toMessage(CampaignRequest, { name, lease, value }, "campaign"), options);
   }
 
   /** Replaces the leader's value. Rejects with "election: not leader" once `leader` has resigned or lost its lease. */
   async proclaim(leader: Input<LeaderKey>, value: Bytes, options?: CallOptions): Promise<ProclaimResponse> {
+    CALL_OPTIONS.check(options, "proclaim");
     const { key, rev, lease } = leaderKeyOf(leader, "proclaim");
     const request = { compare: [compare(key, { createRevision: rev })], success: [op.put({ key, value, lease })] };
     const { header, succeeded } = await this.#options.caller.call(KV.Txn, request, "write", options);
@@ -92,19 +100,23 @@ export class ElectionClient {
 
   /** Gives up leadership, given the `leader` that `campaign` returned. */
   async resign(leader: Input<LeaderKey>, options?: CallOptions): Promise<ResignResponse> {
+    CALL_OPTIONS.check(options, "resign");
     const { key, rev } = leaderKeyOf(leader, "resign");
     return { header: await release(this.#options.caller, key, (kv) => kv.createRevision === rev, options) };
   }
 
   /** The current leader's key and value. Rejects with "election: no leader" if there is none. */
   async leader(name: Bytes, options?: CallOptions): Promise<LeaderResponse> {
+    CALL_OPTIONS.check(options, "leader");
     const first = await new WaitQueue(this.#options, toBytes(name, "leader", "name")).first(options);
     if (first.kv === null) throw new GrpcError(StatusCode.UNKNOWN, "election: no leader");
     return first;
   }
 
   /** Watches an election, across member failures and compactions, until `cancel` or an error. Throws TypeError. */
-  observe(name: Bytes, handler: LeaderHandler): { cancel(): void } {
+  observe(name: Bytes, handler: LeaderHandler, ...none: []): { cancel(): void } {
+    LEADER_HANDLER.checkHandler(handler, "observe");
+    refuseOptions(none, "observe");
     const queue = new WaitQueue(this.#options, toBytes(name, "observe", "name"));
     const cancellation = new Cancellation(this.#options.clock);
     observe(this.#options, queue, handler, cancellation).catch((error: unknown) => {

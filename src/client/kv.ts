@@ -14,7 +14,7 @@ import {
 import { KV } from "../proto/gen/rpc.ts";
 import { streamRange } from "./range-stream.ts";
 import { type Input, toMessage, toTimeoutMs } from "./request.ts";
-import type { Caller, CallOptions } from "./retry.ts";
+import { type Caller, type CallOptions, STREAM_OPTIONS, type StreamOptions } from "./retry.ts";
 
 /**
  * Reads and writes keys. Every method rejects with GrpcError, or with TypeError for an invalid argument. Reads are
@@ -41,8 +41,9 @@ export class KvClient {
   async rangeStream(
     request: Input<RangeRequest>,
     take: (chunk: RangeResponse) => void,
-    options: Pick<CallOptions, "timeoutMs"> = {},
+    options: StreamOptions = {},
   ): Promise<void> {
+    STREAM_OPTIONS.check(options, KV.RangeStream.path);
     const settings = this.#caller.options;
     const message = toMessage(RangeRequest, request, KV.RangeStream.path);
     return streamRange(settings, message, take, toTimeoutMs(options.timeoutMs ?? settings.timeoutMs));

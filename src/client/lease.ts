@@ -1,4 +1,5 @@
 /** `client.lease`: etcd's Lease service. */
+
 import type { Clock } from "../env/clock.ts";
 import type { ClientStreamHandler } from "../grpc/connection.ts";
 import { GrpcError, StatusCode } from "../grpc/status.ts";
@@ -22,6 +23,7 @@ import {
   type LeaseHandler,
   LeaseKeeper,
 } from "./lease-keeper.ts";
+import { Known, refuseOptions } from "./options.ts";
 import { type Input, toId } from "./request.ts";
 import { type Caller, type CallOptions, ROUND_PAUSE_MS } from "./retry.ts";
 
@@ -33,6 +35,8 @@ export interface LeaseClientOptions {
   /** Timeout for `keepAliveOnce`, including retries. */
   readonly timeoutMs: number;
 }
+
+const LEASE_HANDLER = new Known<LeaseHandler>({ renewed: true, lost: true }, "callback");
 
 /**
  * Manages leases. Every method that returns a promise rejects with GrpcError, or with TypeError for an invalid
@@ -72,7 +76,9 @@ export class LeaseClient {
    * Keeps a lease alive until `stop` or until it is lost. `ttlSeconds` is the granted TTL; without it, the first
    * keepalive must be acknowledged within 5 s. All leases of a client share one stream. Throws TypeError.
    */
-  keepAlive(id: bigint, handler: LeaseHandler, ttlSeconds?: number): Keeping {
+  keepAlive(id: bigint, handler: LeaseHandler, ttlSeconds?: number, ...none: []): Keeping {
+    LEASE_HANDLER.checkHandler(handler, "keepAlive");
+    refuseOptions([ttlSeconds, ...none], "keepAlive");
     // Convert the lease ID to a signed integer, which is how keepalive responses carry it.
     return this.#keeper.keep(BigInt.asIntN(64, toId(id, "keepAlive", "id")), handler, ttlSeconds);
   }
@@ -81,7 +87,8 @@ export class LeaseClient {
    * Renews a lease once. The response's TTL is 0 if the lease does not exist. If the time runs out during a retry, it
    * rejects with the error that caused the retry.
    */
-  async keepAliveOnce(lease: bigint): Promise<LeaseKeepAliveResponse> {
+  async keepAliveOnce(lease: bigint, ...none: []): Promise<LeaseKeepAliveResponse> {
+    refuseOptions(none, "keepAliveOnce");
     const id = toId(lease, "keepAliveOnce", "id");
     const { balancer, clock, timeoutMs } = this.#options;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
@@ -98,7 +105,8 @@ export class LeaseClient {
   }
 
   /** Stops all keepalives. `EtcdClient.close` calls this. */
-  close(): void {
+  close(...none: []): void {
+    refuseOptions(none, "close");
     this.#keeper.close();
   }
 

@@ -15,8 +15,8 @@ import {
 } from "../proto/gen/etcdserverpb.ts";
 import { Maintenance } from "../proto/gen/rpc.ts";
 import type { Balancer } from "./balancer.ts";
-import type { Input } from "./request.ts";
-import type { Caller, CallOptions } from "./retry.ts";
+import { type Input, toTimeoutMs } from "./request.ts";
+import { type Caller, type CallOptions, STREAM_OPTIONS, type StreamOptions } from "./retry.ts";
 
 /**
  * Status, hashes, alarms, defragmentation and backups. Most calls concern the one member that serves them, so use a
@@ -72,14 +72,16 @@ export class MaintenanceClient {
    * Streams a backup: the database file in chunks, followed by its SHA-256. The next chunk is delivered once `take` has
    * resolved; if `take` rejects, so does this call. There is no retry, and by default no timeout.
    */
-  snapshot(
+  async snapshot(
     take: (bytes: Uint8Array, response: SnapshotResponse) => Promise<void>,
-    options: { readonly timeoutMs?: number } = {},
+    options: StreamOptions = {},
   ): Promise<void> {
+    STREAM_OPTIONS.check(options, Maintenance.Snapshot.path);
+    const limit = options.timeoutMs === undefined ? {} : { timeoutMs: toTimeoutMs(options.timeoutMs) };
     const route = this.#balancer.pickAny(this.#caller.options.clock.monotonicMs());
     return new Promise((resolve, reject) => {
       let taken: Promise<void> = Promise.resolve();
-      const stream = route.channel.stream(Maintenance.Snapshot, options, {
+      const stream = route.channel.stream(Maintenance.Snapshot, limit, {
         message: (response) => {
           stream.pause();
           taken = taken.then(() => take(response.blob, response));

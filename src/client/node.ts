@@ -10,8 +10,10 @@ import { nodeStreams } from "../env/node/streams.ts";
 import { tlsStreams } from "../env/node/streams-tls.ts";
 import { Etcd as PureEtcd } from "./app/etcd.ts";
 import { EtcdClient as PureClient, type ClientOptions as PureOptions } from "./client.ts";
+import type { Credentials, Password, SignedToken } from "./credentials.ts";
 import { withDefaultScheme } from "./endpoints.ts";
-import { requireKnown } from "./request.ts";
+import { Login } from "./login.ts";
+import { Known, refuseOptions } from "./options.ts";
 
 export { GrpcError, StatusCode } from "../grpc/status.ts";
 export type { Entry, RequestOptions, WatchEvent } from "./app/entries.ts";
@@ -50,8 +52,9 @@ export type ClientOptions = Pick<PureOptions, "endpoints"> &
 /** An etcd client for applications. It connects on first use; call `close` when done. */
 export class Etcd extends PureEtcd {
   /** Throws as the constructor of `EtcdClient` does. */
-  constructor(options: ClientOptions) {
-    super(onNode(options));
+  constructor(options: ClientOptions, ...none: []) {
+    refuseOptions(none, "Etcd");
+    super(onNode(options, "Etcd"));
   }
 }
 
@@ -61,33 +64,44 @@ export class EtcdClient extends PureClient {
    * Throws EndpointError, TypeError for another invalid option, or an Error when `tls` holds a malformed key or
    * certificate, or a `ca` without a certificate.
    */
-  constructor(options: ClientOptions) {
-    super(onNode(options));
+  constructor(options: ClientOptions, ...none: []) {
+    refuseOptions(none, "EtcdClient");
+    super(onNode(options, "EtcdClient"));
   }
 }
 
 /** A client that ignored a misspelled `tls` would send its password unencrypted. */
-const OPTIONS: ReadonlySet<string> = new Set<keyof ClientOptions>([
-  "endpoints",
-  "timeoutMs",
-  "dialTimeoutMs",
-  "user",
-  "tls",
-  "healthChecks",
-  "watchProgress",
-  "syncIntervalMs",
-  "interceptors",
-  "pinned",
-  "messageLimits",
-  "network",
-  "secureNetwork",
-  "clock",
-  "prng",
-  "wrapChannel",
-]);
+const OPTIONS = new Known<ClientOptions>({
+  endpoints: true,
+  timeoutMs: true,
+  dialTimeoutMs: true,
+  user: true,
+  tls: true,
+  healthChecks: true,
+  watchProgress: true,
+  syncIntervalMs: true,
+  interceptors: true,
+  pinned: true,
+  messageLimits: true,
+  network: "internal",
+  secureNetwork: "internal",
+  clock: "internal",
+  prng: "internal",
+  wrapChannel: "internal",
+});
+const TLS = new Known<ClientTls>({ ca: true, cert: true, key: true });
+const USER = new Known<Partial<Password & SignedToken>>({ username: true, password: true, token: true });
+const MESSAGE_LIMITS = new Known<NonNullable<ClientOptions["messageLimits"]>>({
+  maxSendBytes: true,
+  maxReceiveBytes: true,
+});
 
-function onNode(options: ClientOptions): PureOptions {
-  requireKnown(OPTIONS, options, "the client's options");
+function onNode(options: ClientOptions, label: string): PureOptions {
+  OPTIONS.check(options, label);
+  // Programs write `tls: ca && { ca }`.
+  TLS.check(options.tls || undefined, `${label}: tls`);
+  if (!(options.user instanceof Login)) USER.check(options.user as Credentials | undefined, `${label}: user`);
+  MESSAGE_LIMITS.check(options.messageLimits, `${label}: messageLimits`);
   const { network = nodeStreams, secureNetwork = tlsStreams(options.tls ?? {}), clock = nodeClock } = options;
   const { prng = randomPrng(), tls, endpoints: given } = options;
   const endpoints = tls && Array.isArray(given) ? given.map((text) => withDefaultScheme(text, "https")) : given;

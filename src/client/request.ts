@@ -2,8 +2,9 @@
  * Turns what a caller passes into a complete request message: strings become UTF-8, and neither wrong types nor
  * unknown fields get past it.
  */
-import { nearest } from "../base/nearest.ts";
+
 import type { FieldInfo, MessageCodec } from "../proto/wire.ts";
+import { isObject, Known, typeName, wrongType } from "./options.ts";
 import { isPassedOn } from "./passed-on.ts";
 
 /** A key, value or name. A string stands for its UTF-8 encoding. */
@@ -22,16 +23,18 @@ type InputValue<Value> = Value extends Uint8Array
         ? Input<Value>
         : Value;
 
+type Fields = Readonly<Record<string, unknown>>;
+
 /** The fields of one message type, arranged for checking. */
 interface Schema {
-  readonly properties: ReadonlySet<string>;
+  readonly properties: Known<Fields>;
   /** The fields to type-check. Excludes booleans, since the encoder only tests whether they are truthy. */
   readonly fields: readonly FieldInfo[];
   /** The members of each oneof, keyed by the property that holds it. */
   readonly oneofs: readonly (readonly [string, readonly FieldInfo[]])[];
 }
 
-const ONEOF_PROPERTIES: ReadonlySet<string> = new Set(["kind", "value"]);
+const ONEOF_PROPERTIES = new Known<Fields>({ kind: true, value: true }, "field");
 
 const ID_MIN = -(2n ** 63n);
 const ID_MAX = 2n ** 64n - 1n;
@@ -51,8 +54,7 @@ const utf8 = new TextEncoder();
  * @internal
  */
 export function toMessage<Message>(codec: MessageCodec<Message>, input: unknown, label: string): Message {
-  if (typeof input !== "object" || input === null || Array.isArray(input) || ArrayBuffer.isView(input))
-    throw wrongType(label, "an object", input);
+  if (!isObject(input)) throw wrongType(label, "an object", input);
   const schema = schemaOf(codec as MessageCodec<unknown>);
   requireKnown(schema.properties, input, label);
   const message = codec.create(input) as Record<string, unknown>;
@@ -74,21 +76,9 @@ export function toMessage<Message>(codec: MessageCodec<Message>, input: unknown,
   return message as Message;
 }
 
-/**
- * Throws TypeError if `options` has a field of the request that `input` lacks, as in `put({ key }, { lease })`.
- * @internal
- */
-export function requireNoneMisplaced(
-  codec: MessageCodec<unknown>,
-  input: object,
-  options: object,
-  label: string,
-): void {
-  for (const key in options) {
-    const isMisplaced = schemaOf(codec).properties.has(key) && !(key in input);
-    if (isMisplaced && (options as Record<string, unknown>)[key] !== undefined)
-      throw new TypeError(`${label}: ${key} belongs in the request, not in the options`);
-  }
+/** @internal */
+export function isFieldOf(codec: MessageCodec<unknown>, name: string): boolean {
+  return schemaOf(codec).properties.has(name);
 }
 
 /**
@@ -156,7 +146,7 @@ function schemaOf(codec: MessageCodec<unknown>): Schema {
     const all = codec.fields();
     const oneofs = new Set(all.flatMap(({ oneof }) => oneof ?? []));
     schema = {
-      properties: new Set(all.map(({ key, oneof }) => oneof ?? key)),
+      properties: new Known<Fields>(Object.fromEntries(all.map(({ key, oneof }) => [oneof ?? key, true])), "field"),
       fields: all.filter(({ type, oneof }) => type !== "bool" && oneof === undefined),
       oneofs: [...oneofs].map((property) => [property, all.filter(({ oneof }) => oneof === property)]),
     };
@@ -165,24 +155,7 @@ function schemaOf(codec: MessageCodec<unknown>): Schema {
   return schema;
 }
 
-/**
- * Throws TypeError for a field that would have no effect, such as a misspelled guard of a write.
- * @internal
- */
-export function requireKnown(known: ReadonlySet<string>, input: object, label: string): void {
-  for (const key in input) {
-    if (known.has(key) || (input as Record<string, unknown>)[key] === undefined || isPassedOn(input, key)) continue;
-    const meant = nearest(key, [...known]);
-    const hint = meant === null ? `the fields are ${[...known].join(", ")}` : `did you mean ${meant}?`;
-    throw new TypeError(`${label}: unknown field ${JSON.stringify(key)}: ${hint}`);
-  }
-}
-
-/** Builds the error for a value of the wrong type. It names the type and not the value, which may be a password. */
-function wrongType(subject: string, expected: string, value: unknown): TypeError {
-  return new TypeError(`${subject} must be ${expected} (got ${typeName(value)})`);
-}
-
-function typeName(value: unknown): string {
-  return Object.prototype.toString.call(value).slice("[object ".length, -1);
+function requireKnown(known: Known<Fields>, input: object, label: string): void {
+  const name = known.firstUnknown(input, isPassedOn);
+  if (name !== null) throw known.refusal(name, label);
 }

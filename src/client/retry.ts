@@ -1,4 +1,5 @@
 /** Unary calls with retries across endpoints. */
+
 import type { Method } from "../base/codec.ts";
 import type { Prng } from "../base/prng.ts";
 import type { Clock, Timer } from "../env/clock.ts";
@@ -19,7 +20,8 @@ import {
 } from "./errors.ts";
 import { LOGIN_LATE, OLD_REVISION } from "./login.ts";
 import { needsLeader } from "./needs-leader.ts";
-import { type Input, requireNoneMisplaced, toMessage, toTimeoutMs } from "./request.ts";
+import { Known } from "./options.ts";
+import { type Input, isFieldOf, toMessage, toTimeoutMs } from "./request.ts";
 import type { Route } from "./route.ts";
 import type { RouteUser } from "./route-users.ts";
 
@@ -52,6 +54,27 @@ export interface CallOptions {
   readonly abandoned?: () => void;
 }
 
+/** @internal */
+export const CALL_OPTIONS: Known<CallOptions> = new Known<CallOptions>({
+  timeoutMs: true,
+  signal: true,
+  abandoned: "internal",
+});
+
+/** The options of a call that streams its response. */
+export type StreamOptions = Pick<CallOptions, "timeoutMs">;
+
+/** @internal */
+export const STREAM_OPTIONS: Known<StreamOptions> = new Known<StreamOptions>({ timeoutMs: true });
+
+/**
+ * Takes the options of one call from those of a method that has more.
+ * @internal
+ */
+export function callOptionsOf({ timeoutMs, signal }: CallOptions): CallOptions {
+  return { timeoutMs, signal };
+}
+
 /**
  * Makes unary calls through a balancer and retries them where that is safe.
  * @internal
@@ -67,7 +90,7 @@ export class Caller {
 
   /**
    * Resolves with the response, or rejects with a GrpcError. If its `reached` is false, no attempt had an effect.
-   * Rejects with TypeError if `input` has an unknown field or a value of the wrong type.
+   * Rejects with TypeError if `input` has an unknown field or a value of the wrong type, and for an unknown option.
    */
   call<Q, S>(
     method: Method<Q, S>,
@@ -77,7 +100,9 @@ export class Caller {
   ): Promise<S> {
     return new Promise((resolve, reject) => {
       const request = toMessage(method.request as MessageCodec<Q>, input, method.path);
-      requireNoneMisplaced(method.request as MessageCodec<unknown>, input, options, method.path);
+      CALL_OPTIONS.check(options, method.path, (name) =>
+        isFieldOf(method.request as MessageCodec<unknown>, name) ? "it belongs in the request" : null,
+      );
       const effect = typeof effectOf === "function" ? effectOf(request) : effectOf;
       new PendingCall(this, method, request, effect, options, resolve, reject).start();
     });

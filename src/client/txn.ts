@@ -1,4 +1,5 @@
 /** `faultline/client/txn`: builders for the comparisons and operations of a transaction. */
+
 import {
   type Compare,
   CompareResult,
@@ -9,6 +10,8 @@ import {
   type RequestOp,
   TxnRequest,
 } from "../proto/gen/etcdserverpb.ts";
+import type { MessageCodec } from "../proto/wire.ts";
+import { refuseOptions } from "./options.ts";
 import { type Bytes, type Input, toBytes, toMessage } from "./request.ts";
 
 /**
@@ -45,7 +48,14 @@ const TARGETS: Readonly<Record<string, CompareTarget>> = {
  * Builds a comparison. For example, `compare(key, { version: 0 })` holds if the key does not exist. With `rangeEnd`, it
  * must hold for every key in [`key`, `rangeEnd`). Throws TypeError.
  */
-export function compare(key: Bytes, compared: Compared, operator: Operator = "=", rangeEnd: Bytes = NO_END): Compare {
+export function compare(
+  key: Bytes,
+  compared: Compared,
+  operator: Operator = "=",
+  rangeEnd: Bytes = NO_END,
+  ...none: []
+): Compare {
+  refuseOptions([operator, rangeEnd, ...none], "compare");
   const [[kind = "nothing", given] = [], ...others] = Object.entries(compared);
   const second = others.find(([, value]) => value !== undefined);
   if (second !== undefined)
@@ -75,10 +85,21 @@ interface Operations {
 
 /** Builds the operations for `success` and `failure`. Each throws TypeError for an unknown field or a wrong type. */
 export const op: Operations = {
-  range: (request) => ({ request: { kind: "requestRange", value: toMessage(RangeRequest, request, "op.range") } }),
-  put: (request) => ({ request: { kind: "requestPut", value: toMessage(PutRequest, request, "op.put") } }),
-  deleteRange: (request) => ({
-    request: { kind: "requestDeleteRange", value: toMessage(DeleteRangeRequest, request, "op.deleteRange") },
-  }),
-  txn: (request) => ({ request: { kind: "requestTxn", value: toMessage(TxnRequest, request, "op.txn") } }),
+  range: builder("requestRange", RangeRequest, "op.range"),
+  put: builder("requestPut", PutRequest, "op.put"),
+  deleteRange: builder("requestDeleteRange", DeleteRangeRequest, "op.deleteRange"),
+  txn: builder("requestTxn", TxnRequest, "op.txn"),
 };
+
+type Operation = NonNullable<RequestOp["request"]>;
+
+function builder<Kind extends Operation["kind"]>(
+  kind: Kind,
+  codec: MessageCodec<Extract<Operation, { kind: Kind }>["value"]>,
+  label: string,
+): (request: unknown, ...none: []) => RequestOp {
+  return (request, ...none) => {
+    refuseOptions(none, label);
+    return { request: { kind, value: toMessage(codec, request, label) } as Operation };
+  };
+}

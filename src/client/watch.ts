@@ -13,6 +13,7 @@ import type { Balancer } from "./balancer.ts";
 import { isolated, rethrowLater } from "./callbacks.ts";
 import { isOverflow, isTransient, WatchError } from "./errors.ts";
 import type { Login } from "./login.ts";
+import { Known, refuseOptions } from "./options.ts";
 import { type Input, toMessage } from "./request.ts";
 import { RestoreCheck, type RestoreCheckOptions } from "./restore-check.ts";
 import type { Route } from "./route.ts";
@@ -49,6 +50,19 @@ export interface WatchHandler {
   /** The last callback, called exactly once. `error` is null after `cancel` or `close`. */
   closed(error: WatchError | null): void;
 }
+
+const WATCH_HANDLER = new Known<WatchHandler>(
+  {
+    created: true,
+    events: true,
+    progress: true,
+    closed: true,
+    advanced: "internal",
+    seenRevision: "internal",
+    mayBeRestored: "internal",
+  },
+  "callback",
+);
 
 export interface Watching {
   cancel(): void;
@@ -153,7 +167,9 @@ export class WatchClient {
   /**
    * Starts a watch. The request's `watchId` is ignored. The handler is never called synchronously. Throws TypeError.
    */
-  watch(request: Input<WatchCreateRequest>, handler: WatchHandler): Watching {
+  watch(request: Input<WatchCreateRequest>, handler: WatchHandler, ...none: []): Watching {
+    WATCH_HANDLER.checkHandler(handler, "watch");
+    refuseOptions(none, "watch");
     return this.#add(request, handler, false);
   }
 
@@ -167,13 +183,15 @@ export class WatchClient {
   }
 
   /** Requests a progress notification for every watch. Needs etcd 3.4 or later. */
-  requestProgress(): void {
+  requestProgress(...none: []): void {
+    refuseOptions(none, "requestProgress");
     this.#wantsProgress = this.#stream !== null || this.#watchers.size > 0;
     this.#flush();
   }
 
   /** Ends all watches. `EtcdClient.close` calls this. */
-  close(): void {
+  close(...none: []): void {
+    refuseOptions(none, "close");
     this.#closed = true;
     this.#resumption?.cancel();
     this.#resumption = null;

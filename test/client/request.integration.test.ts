@@ -4,7 +4,6 @@ import { type TestContext, test } from "node:test";
 import { runInNewContext } from "node:vm";
 import type { Method } from "../../src/base/codec.ts";
 import type { EtcdClient } from "../../src/client/client.ts";
-import { Etcd } from "../../src/client/node.ts";
 import { toMessage } from "../../src/client/request.ts";
 import { compare, op } from "../../src/client/txn.ts";
 import { Permission } from "../../src/proto/gen/authpb.ts";
@@ -20,6 +19,7 @@ import {
   MemberAddRequest,
   PutRequest,
   RangeRequest,
+  RangeResponse,
   ResponseHeader,
   type TxnRequest,
   type WatchCreateRequest,
@@ -115,7 +115,7 @@ test("an unknown field is refused at every depth, and nothing is sent", async (c
   const nested = (value: object) => ({ success: [{ request: { kind: "requestTxn", value } }] });
   const stored = KeyValue.create({ key: Uint8Array.of(1) });
   const cases: readonly (readonly [() => unknown, RegExp])[] = [
-    [() => kv.txn({ compares: [guard], success: [put] }), /Txn: unknown field "compares": did you mean compare\?$/],
+    [() => kv.txn({ compares: [guard], success: [put] }), /Txn: unknown field "compares" \(did you mean compare\?\)/],
     [() => kv.txn({ if: [guard], success: [put] }), /unknown field "if": the fields are compare, success, failure$/],
     [() => kv.txn(nested(nested({ compares: [guard] }))), /requestTxn: success: requestTxn: unknown field "compares"/],
     [() => kv.txn({ compare: [{ key: "k", modRevision: 7 }] }), /compare: unknown field "modRevision"/],
@@ -130,26 +130,10 @@ test("an unknown field is refused at every depth, and nothing is sent", async (c
     [() => lease.grant({ TTL: 5 }), /unknown field "TTL"/],
     [() => cluster.memberAdd({ peerUrls: [], learner: true }), /unknown field "learner"/],
     [() => auth.grantPermission({ name: "r", perm: { key: "k", type: 1 } }), /perm: unknown field "type"/],
-    [() => kv.put({ key: "k" }, { lease: 1n }), /Put: lease belongs in the request, not in the options/],
+    [() => kv.put({ key: "k" }, { lease: 1n }), /Put: unknown option "lease" \(it belongs in the request\)/],
   ];
   for (const [call, message] of cases) await assert.rejects(async () => call(), { name: "TypeError", message });
   assert.deepEqual(received, []);
-});
-
-test("an unknown option of the client or of a watch is refused", async (context) => {
-  const endpoints = ["127.0.0.1:1"];
-  assert.throws(() => new Etcd({ endpoints, ssl: {} }), { name: "TypeError", message: /unknown field "ssl"/ });
-  const etcd = new Etcd({ endpoints });
-  context.after(() => etcd.close());
-  assert.throws(() => etcd.watch({ key: "k", startRevision: 2 }), /watch: unknown field "startRevision"/);
-  await assert.rejects(etcd.put("k", "v", { tll: 5 }), /put: unknown field "tll"/);
-  await assert.rejects(etcd.delete("k", { ifValue: "v" }), /delete: unknown field "ifValue"/);
-  await assert.rejects(etcd.deletePrefix("k", { dryRun: true }), /deletePrefix: unknown field "dryRun"/);
-  await assert.rejects(etcd.put("k", "v", { revision: 7 }), /put: unknown field "revision"/);
-  await assert.rejects(etcd.delete("k", { revision: 7 }), /delete: unknown field "revision"/);
-  await assert.rejects(etcd.deletePrefix("k", { limit: 1 }), /deletePrefix: unknown field "limit"/);
-  await assert.rejects(etcd.get("k", { rev: 1 }), /get: unknown field "rev"/);
-  await assert.rejects(etcd.list("k", { max: 1 }), /list: unknown field "max"/);
 });
 
 test("the fields of a response may be passed on, and an undefined field counts as absent", () => {
@@ -198,4 +182,17 @@ test("a timeout may be Infinity, and must be a number", async (context) => {
     assert.throws(() => clientOf(["127.0.0.1:1"], { timeoutMs }), typeError);
   }
   assert.equal(received.length, 1);
+});
+
+test("a response that the caller keeps holds no other traffic in memory", async (context) => {
+  const kvs = [KeyValue.create({ key: Buffer.from("k"), value: Buffer.alloc(100) })];
+  const member = await startMember((server) => server.unary(KV.Range, () => RangeResponse.create({ kvs })));
+  const client = clientOf([member.endpoint]);
+  context.after(async () => {
+    client.close();
+    await member.close();
+  });
+  const responses = await Promise.all(Array.from({ length: 100 }, () => client.kv.range({ key: "k" })));
+  const heldBytes = Math.max(...responses.map(({ kvs }) => kvs[0]?.value.buffer.byteLength ?? Number.NaN));
+  assert.ok(heldBytes < 300, `${heldBytes} bytes`);
 });

@@ -1,4 +1,5 @@
-/** The values that the application API returns. */
+/** The values that the application API returns, and the options that its requests share. */
+import { Known } from "../options.ts";
 
 /** A key with its value and metadata. */
 export interface Entry<Value = string> {
@@ -32,6 +33,11 @@ export interface RequestOptions {
   /** Rejects the call with the signal's reason; a write that has been sent rejects with OutcomeUnknown. */
   readonly signal?: AbortSignal | undefined;
 }
+
+/** @internal */
+export const REQUEST_NAMES: Readonly<Record<keyof RequestOptions, true>> = { timeoutMs: true, signal: true };
+/** @internal */
+export const REQUEST_OPTIONS: Known<RequestOptions> = new Known<RequestOptions>(REQUEST_NAMES);
 
 declare global {
   /** Merges with Node's or the DOM's declaration, so that this package's types also compile without either. */

@@ -1,6 +1,8 @@
 /** The application API's entry point, with its network, clock and PRNG injected. ../node.ts supplies the real ones. */
 /// <reference lib="esnext.disposable" preserve="true" />
+
 import { type ClientOptions, EtcdClient } from "../client.ts";
+import { refuseOptions } from "../options.ts";
 import { Keyspace } from "./keyspace.ts";
 import { asText, type Root, Scope } from "./scope.ts";
 
@@ -25,7 +27,8 @@ export class Etcd extends Keyspace<string> {
    * Closes all watches, mirrors and sessions, which revokes their leases, and then the connections; calls still in
    * flight reject. Takes at most the client's timeout, plus 5 s under a rate limit, and never rejects.
    */
-  close(): Promise<void> {
+  close(...none: []): Promise<void> {
+    refuseOptions(none, "close");
     this.#closing ??= this.#close();
     return this.#closing;
   }

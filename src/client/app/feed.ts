@@ -1,6 +1,8 @@
 /** The async iterator behind `watch` and `observe`: a queue between a callback and a `for await` loop. */
+
 import { Queue } from "../../base/queue.ts";
 import { onAbort } from "../callbacks.ts";
+import { refuseOptions } from "../options.ts";
 import type { Root } from "./scope.ts";
 
 /**
@@ -35,7 +37,8 @@ export abstract class Feed<Item> implements AsyncIterableIterator<Item> {
   }
 
   /** Ends the feed, and drops the items that were not read. */
-  close(): void {
+  close(...none: []): void {
+    refuseOptions(none, "close");
     this.#items = new Queue();
     this.#failure = null;
     this.#unlisten?.();

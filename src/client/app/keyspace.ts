@@ -1,8 +1,11 @@
 /** The application API on a client's keys, or on those of one namespace. */
+
 import { SortOrder, SortTarget } from "../../proto/gen/etcdserverpb.ts";
 import type { KeyValue } from "../../proto/gen/mvccpb.ts";
-import { type Bytes, requireKnown, toBytes } from "../request.ts";
-import type { Entry, RequestOptions } from "./entries.ts";
+import { Known, refuseOptions } from "../options.ts";
+import { type Bytes, toBytes } from "../request.ts";
+import { callOptionsOf } from "../retry.ts";
+import { type Entry, REQUEST_NAMES, REQUEST_OPTIONS, type RequestOptions } from "./entries.ts";
 import { type Leader, LeaderObserver, leaderOf } from "./leaders.ts";
 import { Mirror } from "./mirror.ts";
 import { readAll } from "./pages.ts";
@@ -31,12 +34,9 @@ export interface PutOptions extends RequestOptions {
   readonly ttl?: number | undefined;
 }
 
-/** The options that every call takes. A caller may pass one object to several, and `serializable` harms no write. */
-const COMMON = ["timeoutMs", "signal", "serializable"] as const;
-/** A delete that ignored a `revision` or a `limit` would remove more than its caller meant. */
-const DELETE_OPTIONS: ReadonlySet<string> = new Set(COMMON);
-const PUT_OPTIONS: ReadonlySet<string> = new Set([...COMMON, "lease", "ttl"]);
-const READ_OPTIONS: ReadonlySet<string> = new Set([...COMMON, "revision", "limit"]);
+const READ_OPTIONS = new Known<ReadOptions>({ serializable: true, revision: true, ...REQUEST_NAMES });
+const LIST_OPTIONS = new Known<ListOptions>({ serializable: true, revision: true, limit: true, ...REQUEST_NAMES });
+const PUT_OPTIONS = new Known<PutOptions>({ lease: true, ttl: true, ...REQUEST_NAMES });
 
 /**
  * Keys and values are given as strings (UTF-8) or bytes. Values are returned as strings, or as bytes through `bytes`.
@@ -57,7 +57,8 @@ export class Keyspace<Value = string> {
   }
 
   /** The keys that start with `prefix`, without it. This includes the names of locks, elections and services. */
-  namespace(prefix: Bytes): Keyspace<Value> {
+  namespace(prefix: Bytes, ...none: []): Keyspace<Value> {
+    refuseOptions(none, "namespace");
     const { root, decode } = this.#scope;
     return new Keyspace(new Scope(root, asBytes(this.#scope.key(prefix, "namespace", "prefix")), decode));
   }
@@ -76,7 +77,7 @@ export class Keyspace<Value = string> {
 
   /** The entries whose keys start with `prefix`, in key order and at one revision. The timeout applies to each page. */
   async list(prefix: Bytes, options: ListOptions = {}): Promise<Entry<Value>[]> {
-    requireKnown(READ_OPTIONS, options, "list");
+    LIST_OPTIONS.check(options, "list");
     const scope = this.#scope;
     const { limit = 1, signal } = options;
     if (!Number.isSafeInteger(limit) || limit < 1) throw new TypeError("list: limit must be a positive integer");
@@ -89,7 +90,7 @@ export class Keyspace<Value = string> {
 
   /** Writes a key, and resolves with the revision of the write. */
   async put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<number> {
-    requireKnown(PUT_OPTIONS, options, "put");
+    PUT_OPTIONS.check(options, "put");
     const { kv, lease: leases } = this.#scope.root.client;
     const request = {
       key: this.#scope.key(key, "put"),
@@ -98,22 +99,22 @@ export class Keyspace<Value = string> {
     };
     if (options.ttl !== undefined) {
       if (options.lease !== undefined) throw new TypeError("put: give either a lease or a ttl");
-      const granting = leases.grant({ ttl: checkTtl(options.ttl, "put") }, options);
+      const granting = leases.grant({ ttl: checkTtl(options.ttl, "put") }, callOptionsOf(options));
       request.lease = (await reading(granting, options)).id;
     }
-    return (await writing(kv.put(request, options), options)).header?.revision ?? 0;
+    return (await writing(kv.put(request, callOptionsOf(options)), options)).header?.revision ?? 0;
   }
 
   /** Deletes a key, and resolves with whether it existed. */
   async delete(key: Bytes, options: RequestOptions = {}): Promise<boolean> {
-    requireKnown(DELETE_OPTIONS, options, "delete");
+    REQUEST_OPTIONS.check(options, "delete");
     const deleting = this.#scope.root.client.kv.deleteRange({ key: this.#scope.key(key, "delete") }, options);
     return (await writing(deleting, options)).deleted > 0;
   }
 
   /** Deletes the keys that start with `prefix`, and resolves with their number. Refuses to empty the whole store. */
   async deletePrefix(prefix: Bytes, options: RequestOptions = {}): Promise<number> {
-    requireKnown(DELETE_OPTIONS, options, "deletePrefix");
+    REQUEST_OPTIONS.check(options, "deletePrefix");
     const scope = this.#scope;
     if (scope.namespace.length === 0) scope.key(prefix, "deletePrefix", "prefix");
     const deleting = scope.root.client.kv.deleteRange(scope.range(prefix, "deletePrefix"), options);
@@ -121,12 +122,14 @@ export class Keyspace<Value = string> {
   }
 
   /** Starts watching a key or a prefix at once. Throws TypeError, or GrpcError if the client is closed. */
-  watch(options: WatchOptions): Watcher<Value> {
+  watch(options: WatchOptions, ...none: []): Watcher<Value> {
+    refuseOptions(none, "watch");
     return new Watcher(this.#scope, options);
   }
 
   /** Resolves with a live Map of the keys that start with `prefix`. It follows them until `close` or `signal`. */
   async mirror(prefix: Bytes, options: RequestOptions = {}): Promise<Mirror<Value>> {
+    REQUEST_OPTIONS.check(options, "mirror");
     const scope = this.#scope;
     return new Mirror(scope, scope.range(prefix, "mirror"), scope.decode).start(options);
   }
@@ -150,11 +153,13 @@ export class Keyspace<Value = string> {
 
   /** Resolves with a live view of the instances that have registered as `service`, until `close` or `signal`. */
   async discover(service: string, options: RequestOptions = {}): Promise<Service> {
+    REQUEST_OPTIONS.check(options, "discover");
     return new Service(this.#scope, this.#scope.folder(service, "discover")).start(options);
   }
 
   /** The current leader of the election `name`, or null if there is none. */
   async leader(name: Bytes, options: RequestOptions = {}): Promise<Leader<Value> | null> {
+    REQUEST_OPTIONS.check(options, "leader");
     const range = this.#scope.folder(name, "leader");
     const oldest = { ...range, limit: 1, sortOrder: SortOrder.ASCEND, sortTarget: SortTarget.CREATE };
     const [kv] = (await reading(this.#scope.root.client.kv.range(oldest, options), options)).kvs;
@@ -163,14 +168,15 @@ export class Keyspace<Value = string> {
 
   /** Follows the leaders of the election `name`. Throws TypeError, or GrpcError if the client is closed. */
   observe(name: Bytes, options: RequestOptions = {}): LeaderObserver<Value> {
+    REQUEST_OPTIONS.check(options, "observe");
     return new LeaderObserver(this.#scope, this.#scope.folder(name, "observe"), options);
   }
 
   async #read(key: Bytes, label: string, options: ReadOptions): Promise<KeyValue | undefined> {
-    requireKnown(READ_OPTIONS, options, label);
+    READ_OPTIONS.check(options, label);
     const { serializable = false, revision = 0 } = options;
     const request = { key: this.#scope.key(key, label), serializable, revision };
-    return (await reading(this.#scope.root.client.kv.range(request, options), options)).kvs[0];
+    return (await reading(this.#scope.root.client.kv.range(request, callOptionsOf(options)), options)).kvs[0];
   }
 }
 

@@ -1,8 +1,9 @@
 /** The handles that a session returns for what it holds: a lock, a leadership, a service registration. */
+import { refuseOptions } from "../options.ts";
 import { type Bytes, toBytes } from "../request.ts";
 import { compare, op } from "../txn.ts";
 import type { Claim } from "./claim.ts";
-import type { RequestOptions } from "./entries.ts";
+import { REQUEST_OPTIONS, type RequestOptions } from "./entries.ts";
 import { OwnershipLost } from "./errors.ts";
 import { type Root, writeFailure } from "./scope.ts";
 
@@ -27,7 +28,8 @@ export class Held {
    * Aborts `signal` and deletes the key. Never rejects: if that takes over a second, it resolves, and the session keeps
    * trying.
    */
-  release(): Promise<void> {
+  release(...none: []): Promise<void> {
+    refuseOptions(none, "release");
     return this.#claim.release();
   }
 
@@ -68,6 +70,7 @@ export class Leadership extends Lock {
 
   /** Replaces the leader's value. Rejects with OwnershipLost or LeaseLost if the leadership has ended. */
   async proclaim(value: Bytes, options: RequestOptions = {}): Promise<void> {
+    REQUEST_OPTIONS.check(options, "proclaim");
     const put = op.put({ key: this.storeKey, value: toBytes(value, "proclaim", "value"), ignoreLease: true });
     this.signal.throwIfAborted();
     const request = { compare: [compare(this.storeKey, { createRevision: this.fence })], success: [put] };
@@ -78,7 +81,8 @@ export class Leadership extends Lock {
   }
 
   /** The same as `release`. */
-  resign(): Promise<void> {
+  resign(...none: []): Promise<void> {
+    refuseOptions(none, "resign");
     return this.release();
   }
 }

@@ -1,6 +1,8 @@
 /** `etcd.mirror`: a Map that follows the keys with a prefix. */
+
 import type { KeyValue } from "../../proto/gen/mvccpb.ts";
 import { isolated } from "../callbacks.ts";
+import { refuseOptions } from "../options.ts";
 import type { RequestOptions } from "./entries.ts";
 import { Replica } from "./replica.ts";
 import { asText, type KeyRange, type Scope } from "./scope.ts";
@@ -62,13 +64,15 @@ export class Mirror<Value = string> extends Map<string, Value> {
    * Calls `listener` after each update, with the changes of one revision, or with the net changes since the last update
    * if the revisions between were compacted. Returns a function that removes the listener.
    */
-  onChange(listener: (changes: readonly MirrorChange<Value>[]) => void): () => void {
+  onChange(listener: (changes: readonly MirrorChange<Value>[]) => void, ...none: []): () => void {
+    refuseOptions(none, "onChange");
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
   }
 
   /** Stops following the store. The contents remain. */
-  close(): void {
+  close(...none: []): void {
+    refuseOptions(none, "close");
     this.#replica.close();
   }
 

@@ -2,7 +2,7 @@
 import { bytesAfter } from "../../base/bytes.ts";
 import type { KeyValue } from "../../proto/gen/mvccpb.ts";
 import type { KvClient } from "../kv.ts";
-import type { CallOptions } from "../retry.ts";
+import { type CallOptions, callOptionsOf } from "../retry.ts";
 import { isCompacted, type KeyRange } from "./scope.ts";
 
 /** Pages start small, in case the values are large, and then grow towards `PAGE_BYTES`. */
@@ -50,10 +50,12 @@ async function readOnce<Item>(
   const items: Item[] = [];
   for (let pageKeys = FIRST_PAGE_KEYS; ;) {
     const limit = Math.min(pageKeys, wanted - items.length);
-    const page = await kv.range({ key, rangeEnd, limit, revision, serializable }, options).catch((error) => {
-      if (!serializable || items.length === 0 || !String(error?.message).endsWith("future revision")) throw error;
-      return null;
-    });
+    const page = await kv
+      .range({ key, rangeEnd, limit, revision, serializable }, callOptionsOf(options))
+      .catch((error) => {
+        if (!serializable || items.length === 0 || !String(error?.message).endsWith("future revision")) throw error;
+        return null;
+      });
     if (page === null) {
       // This page went to a member that lags behind the one that served the first. A linearizable read waits for it.
       serializable = false;

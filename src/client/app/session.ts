@@ -1,4 +1,5 @@
 /** `etcd.session`: a lease that is kept alive, and the locks, leaderships and service records that depend on it. */
+
 import { ownedConcat } from "../../base/owned-bytes.ts";
 import type { Timer } from "../../env/clock.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
@@ -7,12 +8,14 @@ import { KV } from "../../proto/gen/rpc.ts";
 import type { Cancellation } from "../cancellation.ts";
 import { isTooManyRequests, LeaseLost } from "../errors.ts";
 import type { Keeping } from "../lease-keeper.ts";
+import { Known, refuseOptions } from "../options.ts";
 import { type Bytes, toBytes } from "../request.ts";
+import { callOptionsOf } from "../retry.ts";
 import { op } from "../txn.ts";
 import { SESSION_EXPIRED, WaitQueue } from "../wait-queue.ts";
 import type { Claim } from "./claim.ts";
 import { Claims, type Establish } from "./claims.ts";
-import type { RequestOptions } from "./entries.ts";
+import { REQUEST_NAMES, type RequestOptions } from "./entries.ts";
 import { Held, Leadership, Lock } from "./lock.ts";
 import { asText, readFailure, type Scope } from "./scope.ts";
 import { formatRecord } from "./services.ts";
@@ -38,6 +41,10 @@ export interface RegisterOptions extends RequestOptions {
   readonly metadata?: unknown;
 }
 
+const SESSION_OPTIONS = new Known<SessionOptions>({ ttl: true, ...REQUEST_NAMES });
+const ACQUIRE_OPTIONS = new Known<AcquireOptions>({ timeoutMs: true, signal: true });
+const REGISTER_OPTIONS = new Known<RegisterOptions>({ metadata: true, ...REQUEST_NAMES });
+
 const TTL_SECONDS = 60;
 /** The share of the TTL by which a session ends before its lease can, for late timers and to stop the holder's work. */
 const MARGIN = 0.1;
@@ -49,11 +56,12 @@ const NO_VALUE = new Uint8Array();
  * @internal
  */
 export async function openSession(scope: Scope<unknown>, options: SessionOptions): Promise<Session> {
+  SESSION_OPTIONS.check(options, "session");
   const { ttl = TTL_SECONDS, signal } = options;
   const { client, clock } = scope.root;
   const sentMs = clock.monotonicMs();
   // A grant of unknown outcome is an ordinary failure: a lease without keys has no effect, and expires.
-  const granted = await client.lease.grant({ ttl: checkTtl(ttl, "session") }, options).catch((error) => {
+  const granted = await client.lease.grant({ ttl: checkTtl(ttl, "session") }, callOptionsOf(options)).catch((error) => {
     throw readFailure(error, signal);
   });
   return new Session(scope, granted.id, granted.ttl, sentMs);
@@ -117,6 +125,7 @@ export class Session {
     options: AcquireOptions = {},
   ): Promise<Result> {
     if (typeof work !== "function") throw new TypeError("lock: the second argument must be a function; or use acquire");
+    ACQUIRE_OPTIONS.check(options, "lock");
     const lock = new Lock(await this.#queue(name, "lock", NO_VALUE, options));
     try {
       const result = await work(lock);
@@ -130,11 +139,13 @@ export class Session {
 
   /** Resolves when the session holds the lock `name`. Call `release` when done. */
   async acquire(name: Bytes, options: AcquireOptions = {}): Promise<Lock> {
+    ACQUIRE_OPTIONS.check(options, "acquire");
     return new Lock(await this.#queue(name, "acquire", NO_VALUE, options));
   }
 
   /** Like `acquire`, but resolves with null instead of waiting for another holder. */
   async tryAcquire(name: Bytes, options: AcquireOptions = {}): Promise<Lock | null> {
+    ACQUIRE_OPTIONS.check(options, "tryAcquire");
     this.signal.throwIfAborted();
     if (this.#claims.isWanted(this.#keyOf(this.#scope.key(name, "tryAcquire", "name")))) return null;
     let isBusy = false;
@@ -152,6 +163,7 @@ export class Session {
 
   /** Resolves when the session leads the election `name`, with `value` for its observers. Call `resign` when done. */
   async campaign(name: Bytes, value: Bytes, options: AcquireOptions = {}): Promise<Leadership> {
+    ACQUIRE_OPTIONS.check(options, "campaign");
     const claim = await this.#queue(name, "campaign", toBytes(value, "campaign", "value"), options);
     return new Leadership(claim, this.#scope.root);
   }
@@ -161,6 +173,7 @@ export class Session {
    * takes over the record that an earlier process left. If it rejects, the session removes what it may have written.
    */
   async register(service: string, address: string, options: RegisterOptions = {}): Promise<Held> {
+    REGISTER_OPTIONS.check(options, "register");
     if (typeof address !== "string" || address === "")
       throw new TypeError("register: address must be a non-empty string");
     const key = ownedConcat([this.#scope.folder(service, "register").key, Buffer.from(address)]);
@@ -182,7 +195,8 @@ export class Session {
    * Aborts the signals of the session and of all that it holds, and then revokes the lease. Never rejects: if the
    * cluster does not respond within the client's timeout, the lease is left to expire.
    */
-  close(): Promise<void> {
+  close(...none: []): Promise<void> {
+    refuseOptions(none, "close");
     this.#closing ??= this.#close();
     return this.#closing;
   }

@@ -1,10 +1,13 @@
 /** `etcd.transact`: software transactional memory over etcd's Txn, with optimistic concurrency control. */
+
 import type { RequestOp } from "../../proto/gen/etcdserverpb.ts";
 import type { KeyValue } from "../../proto/gen/mvccpb.ts";
 import { Cancellation } from "../cancellation.ts";
+import { Known, refuseOptions } from "../options.ts";
 import { type Bytes, toBytes } from "../request.ts";
+import { type CallOptions, callOptionsOf } from "../retry.ts";
 import { compare, op } from "../txn.ts";
-import type { RequestOptions } from "./entries.ts";
+import { REQUEST_NAMES, type RequestOptions } from "./entries.ts";
 import { OwnershipLost, TransactionConflict } from "./errors.ts";
 import { Lock } from "./lock.ts";
 import { asBytes, idOf, isCompacted, readFailure, type Scope, writeFailure } from "./scope.ts";
@@ -14,17 +17,23 @@ export interface TransactOptions extends RequestOptions {
   readonly attempts?: number | undefined;
 }
 
+interface TxPutOptions {
+  readonly lease?: bigint | undefined;
+}
+
 /** The reads and writes of one attempt. Reads see one revision of the store, plus the attempt's own writes. */
 export interface Transaction<Value = string> {
   /** The key's value, or null if it does not exist. */
   get(key: Bytes): Promise<Value | null>;
   /** Buffers a write until the commit. */
-  put(key: Bytes, value: Bytes, options?: { readonly lease?: bigint | undefined }): void;
+  put(key: Bytes, value: Bytes, options?: TxPutOptions): void;
   delete(key: Bytes): void;
   /** Commits only if the store still has `lock` as held. Otherwise `transact` rejects with OwnershipLost. */
   guard(lock: Lock): void;
 }
 
+const OPTIONS = new Known<TransactOptions>({ attempts: true, ...REQUEST_NAMES });
+const PUT_OPTIONS = new Known<TxPutOptions>({ lease: true });
 const ATTEMPTS = 1000;
 const BACKOFF_MAX_MS = 100;
 
@@ -37,6 +46,7 @@ export async function transact<Value, Result>(
   body: (tx: Transaction<Value>) => Result | Promise<Result>,
   options: TransactOptions,
 ): Promise<Result> {
+  OPTIONS.check(options, "transact");
   const { attempts = ATTEMPTS, signal } = options;
   if (typeof body !== "function") throw new TypeError("transact: the first argument must be a function");
   if (!(attempts >= 1)) throw new TypeError("transact: attempts must be at least 1");
@@ -76,7 +86,7 @@ class Attempt<Value> implements Transaction<Value> {
   /** A compaction removed the snapshot before the commit, so the attempt must run again whatever it returns. */
   isOvertaken = false;
   readonly #scope: Scope<Value>;
-  readonly #options: RequestOptions;
+  readonly #options: CallOptions;
   readonly #reads = new Map<string, Promise<KeyValue | null>>();
   /** The keys whose read has succeeded, with the modRevision that the commit requires. */
   readonly #seen: { readonly key: Uint8Array; readonly modRevision: number }[] = [];
@@ -87,10 +97,11 @@ class Attempt<Value> implements Transaction<Value> {
 
   constructor(scope: Scope<Value>, options: RequestOptions) {
     this.#scope = scope;
-    this.#options = options;
+    this.#options = callOptionsOf(options);
   }
 
-  async get(given: Bytes): Promise<Value | null> {
+  async get(given: Bytes, ...none: []): Promise<Value | null> {
+    refuseOptions(none, "tx.get");
     const key = this.#key(given, "tx.get");
     const id = idOf(key);
     const written = this.#writes.get(id);
@@ -101,21 +112,22 @@ class Attempt<Value> implements Transaction<Value> {
     return kv === null ? null : this.#scope.decode(kv.value);
   }
 
-  put(given: Bytes, content: Bytes, options: { readonly lease?: bigint | undefined } = {}): void {
-    if ("ttl" in options)
-      throw new TypeError("tx.put: a transaction cannot grant a lease; pass `lease` instead of `ttl`");
+  put(given: Bytes, content: Bytes, options: TxPutOptions = {}): void {
+    PUT_OPTIONS.check(options, "tx.put", (name) => (name === "ttl" ? "a transaction cannot grant a lease" : null));
     const { lease = 0n } = options;
     const key = this.#key(given, "tx.put");
     const value = asBytes(toBytes(content, "tx.put", "value"));
     this.#writes.set(idOf(key), { value, op: op.put({ key, value, lease }) });
   }
 
-  delete(given: Bytes): void {
+  delete(given: Bytes, ...none: []): void {
+    refuseOptions(none, "tx.delete");
     const key = this.#key(given, "tx.delete");
     this.#writes.set(idOf(key), { value: null, op: op.deleteRange({ key }) });
   }
 
-  guard(lock: Lock): void {
+  guard(lock: Lock, ...none: []): void {
+    refuseOptions(none, "tx.guard");
     this.#checkOpen("tx.guard");
     if (!(lock instanceof Lock)) throw new TypeError("tx.guard: the argument must be a lock or a leadership");
     this.#guards.add(lock);

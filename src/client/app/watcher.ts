@@ -1,6 +1,8 @@
 /** `etcd.watch`: the changes of a key or prefix as an async iterator, in bounded memory. */
+
 import { type Event, EventType } from "../../proto/gen/mvccpb.ts";
-import { type Bytes, requireKnown } from "../request.ts";
+import { isObject, Known } from "../options.ts";
+import type { Bytes } from "../request.ts";
 import type { Watching } from "../watch.ts";
 import type { WatchEvent } from "./entries.ts";
 import { Feed } from "./feed.ts";
@@ -19,7 +21,7 @@ export type WatchOptions = (
 };
 
 /** A watch would start at the wrong revision if it ignored another option, such as the raw client's `startRevision`. */
-const OPTIONS: ReadonlySet<string> = new Set(["key", "prefix", "fromRevision", "previous", "signal"]);
+const OPTIONS = new Known<WatchOptions>({ key: true, prefix: true, fromRevision: true, previous: true, signal: true });
 /** Above this many bytes of unread events, the watch is suspended. One more response may already have arrived. */
 const UNREAD_BYTES_MAX = 4 * 1024 * 1024;
 /** The approximate size of an event's objects, without key and value. */
@@ -52,8 +54,8 @@ export class Watcher<Value = string> extends Feed<WatchEvent<Value>> {
   constructor(scope: Scope<Value>, options: WatchOptions) {
     super(scope.root);
     const { key, prefix, fromRevision = 0, previous = false, signal } = options ?? {};
+    if (isObject(options)) OPTIONS.check(options, "watch");
     if ((key === undefined) === (prefix === undefined)) throw new TypeError("watch: give either a key or a prefix");
-    requireKnown(OPTIONS, options, "watch");
     if (!Number.isSafeInteger(fromRevision) || fromRevision < 0)
       throw new TypeError("watch: fromRevision must be a revision");
     this.#scope = scope;
