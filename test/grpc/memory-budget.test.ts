@@ -3,9 +3,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { STALL_TIMEOUT_MS } from "../../src/base/stall-timeout.ts";
+import { sum } from "../../src/base/sum.ts";
 import { SILENT } from "../../src/env/trace.ts";
 import { UnfinishedReads } from "../../src/etcd/api/unfinished-reads.ts";
 import { ErrorCode, Flag, FrameType, PREFACE } from "../../src/grpc/frames.ts";
+import type { BodySink, BodySource } from "../../src/grpc/http1.ts";
+import { BUFFER_OVERHEAD_BYTES } from "../../src/grpc/memory-account.ts";
 import { MemoryBudget } from "../../src/grpc/memory-budget.ts";
 import { GrpcServer } from "../../src/grpc/server.ts";
 import { ManualClock } from "../support/manual-clock.ts";
@@ -294,4 +297,47 @@ test("a call with its own stall timeout and its socket are evicted only above th
   world.hold("reader", new Uint8Array(60_000), () => true);
   world.clock.advance(250);
   assert.deepEqual([world.memory.heldBytes < LIMIT_BYTES, world.evicted], [true, []]);
+});
+
+/** The size of the memory that these buffers keep alive. */
+const retainedBy = (buffers: readonly Uint8Array[]): number =>
+  sum([...new Set(buffers.map(({ buffer }) => buffer))].map(({ byteLength }) => byteLength));
+
+/** A view that keeps a slab of its own alive. */
+const sliceOfSlab = (length: number): Uint8Array => new Uint8Array(64 * 1024).subarray(0, length);
+
+test("small chunks of HTTP/1.1 that wait in a socket hold no slab, and their objects are counted", (context) => {
+  const world = new World();
+  let sink: BodySink | undefined;
+  const begin = (given: BodySink): BodySource => {
+    sink = given;
+    return { drained() {} };
+  };
+  world.server.http1(() => ({ status: 200, body: { begin } }));
+  const stream = new DirectStream();
+  stream.isStalled = true;
+  world.server.accept(stream);
+  stream.receive("GET / HTTP/1.1\r\nhost: a\r\n\r\n");
+  const { mock } = context.mock.method(stream, "write");
+  for (let i = 0; i < 100; i++) sink?.write(sliceOfSlab(100));
+  assert.equal(retainedBy(mock.calls.map((call) => call.arguments[0])), 100 * 106);
+  assert.equal(world.memory.heldBytes, stream.queuedBytes + 101 * BUFFER_OVERHEAD_BYTES);
+  stream.drain();
+  assert.equal(world.memory.heldBytes, 0);
+});
+
+test("the unread responses of a local call hold no slab, and a large piece is still shared", () => {
+  const world = new World();
+  const shared = new Uint8Array(5000);
+  const pieces = [sliceOfSlab(3), sliceOfSlab(100), shared, sliceOfSlab(2000)];
+  const length = sum(pieces.map((piece) => piece.length));
+  const method = { ...ECHO, response: { ...ECHO.response, pieces: () => ({ pieces, length, done: null }) } };
+  world.server.unary(method, () => shared);
+  const options = { metadata: new Map(), timeoutMs: null, step: () => false, evicted() {} };
+  const call = world.server.connectLocally("client:1").open(method, options);
+  call.send(new Uint8Array());
+  call.end();
+  const queued = call.response?.pieces ?? [];
+  assert.deepEqual([retainedBy(queued), queued.includes(shared)], [length, true]);
+  call.close();
 });

@@ -40,22 +40,29 @@ export const RANGE: Pick<RangeRequest, "key" | "rangeEnd"> = {
   rangeEnd: Buffer.from("data0"),
 };
 
-/** All that a client sends to make one call. It never opens its flow-control window. */
-export function grpcCall<Request>(method: Method<Request, unknown>, request: Request): Buffer {
+/** The frames of one call, with its only request. */
+export function callFrames<Request>(method: Method<Request, unknown>, request: Request, streamId: number): Buffer {
   const head = [":method", "POST", ":scheme", "http", ":path", method.path, "content-type", "application/grpc"];
   const message = method.request.encode(request);
+  return Buffer.concat([
+    frameOf(FrameType.HEADERS, Flag.END_HEADERS, streamId, blockOf(head)),
+    frameOf(FrameType.DATA, Flag.END_STREAM, streamId, Buffer.concat([messagePrefix(message.length), message])),
+  ]);
+}
+
+/** All that a client sends to make one call. It never opens its flow-control window. */
+export function grpcCall<Request>(method: Method<Request, unknown>, request: Request): Buffer {
   return Buffer.concat([
     PREFACE,
     frameOf(FrameType.SETTINGS, Flag.NONE, 0),
     frameOf(FrameType.SETTINGS, Flag.ACK, 0),
-    frameOf(FrameType.HEADERS, Flag.END_HEADERS, 1, blockOf(head)),
-    frameOf(FrameType.DATA, Flag.END_STREAM, 1, Buffer.concat([messagePrefix(message.length), message])),
+    callFrames(method, request, 1),
   ]);
 }
 
-function gatewayRange(): Buffer {
-  const body = JSON.stringify({ key: RANGE.key.toString("base64"), range_end: RANGE.rangeEnd.toString("base64") });
-  return Buffer.from(`POST /v3/kv/range HTTP/1.1\r\nhost: 127.0.0.1\r\ncontent-length: ${body.length}\r\n\r\n${body}`);
+export function gatewayCall(path: string, request: object): Buffer {
+  const body = JSON.stringify(request);
+  return Buffer.from(`POST ${path} HTTP/1.1\r\nhost: 127.0.0.1\r\ncontent-length: ${body.length}\r\n\r\n${body}`);
 }
 
 const STALLED_REQUESTS: readonly Buffer[] = [
@@ -65,7 +72,7 @@ const STALLED_REQUESTS: readonly Buffer[] = [
   grpcCall(Watch.Watch, {
     requestUnion: { kind: "createRequest", value: WatchCreateRequest.create({ ...RANGE, startRevision: 1 }) },
   }),
-  gatewayRange(),
+  gatewayCall("/v3/kv/range", { key: RANGE.key.toString("base64"), range_end: RANGE.rangeEnd.toString("base64") }),
 ];
 
 /** Reads a metric that has no labels. */

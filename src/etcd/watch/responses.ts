@@ -50,7 +50,8 @@ export function plainResponse(
     length: 0,
     done: null,
   };
-  const encoded = WatchResponse.encode(response);
+  // A waiter for a lock keeps the confirmation of its watch for as long as it waits.
+  const encoded = ownedConcat([WatchResponse.encode(response)]);
   response.pieces[0] = encoded;
   response.length = encoded.length;
   return response;

@@ -171,3 +171,16 @@ test("a blocked stream keeps one response per watcher, and counts it against the
   stream.drained();
   assert.equal(heldBytes, 0);
 });
+
+test("the responses that wait in a blocked stream hold no more memory than is counted for them", () => {
+  const world = new World();
+  const held: Uint8Array[] = [];
+  const stream = world.hub.openStream({
+    send: () => false,
+    account: { hold: (piece) => held.push(piece), release() {} },
+  });
+  for (const key of ["a", "b"]) stream.create(WatchCreateRequest.create({ key: Buffer.from(key) }));
+  world.put(["a"]);
+  assert.ok(held.length >= 2);
+  for (const { length, buffer } of held) assert.equal(buffer.byteLength, length);
+});
