@@ -43,7 +43,7 @@ async function lock(context: Context, args: readonly string[], options: { ttl: s
       if (code !== 0) throw new CommandError(code, `exit status ${code}`);
       return;
     }
-    printHolder(context, await kv.range({ key }));
+    print(context, RangeResponse, await kv.range({ key }), printRange);
     await session.interrupted;
   });
 }
@@ -61,7 +61,7 @@ async function elect(context: Context, args: readonly string[], { listen }: { li
   await session.during(async ({ elections, kv }) => {
     const campaign = elections.campaign(bytesOf(name), session.lease, bytesOf(proposal));
     const { leader } = await session.unlessEnded(campaign);
-    printHolder(context, await kv.range({ key: leader?.key ?? new Uint8Array(0) }));
+    print(context, RangeResponse, await kv.range({ key: leader?.key ?? new Uint8Array(0) }), printRange);
     await session.interrupted;
   });
 }
@@ -71,18 +71,12 @@ async function observe(context: Context, name: string): Promise<void> {
   await new Promise<void>((resolve, reject) => {
     const observing = elections.observe(bytesOf(name), {
       leader: ({ header, kv }) => {
-        if (kv !== null) printHolder(context, RangeResponse.create({ header, kvs: [kv] }));
+        if (kv !== null) print(context, RangeResponse, RangeResponse.create({ header, kvs: [kv] }), printRange);
       },
       closed: (error) => (error === null ? resolve() : reject(error)),
     });
     void context.world.whenInterrupted().then(() => observing.cancel());
   });
-}
-
-/** Prints the key of the lock's holder or of the leader. Release 2d1094b ignored `--write-out` here. */
-function printHolder(context: Context, response: RangeResponse): void {
-  if (context.flags.compat === "3.7") print(context, RangeResponse, response, printRange);
-  else printRange(context, response);
 }
 
 /** A lease that is kept alive while a command runs. Revoking it removes the command's key from the wait queue. */

@@ -12,13 +12,15 @@ import { type Output, writeOutput } from "./output.ts";
 import { DEFAULT_TLS, type TlsFlags } from "./tls.ts";
 
 /**
- * The result of `snapshot status`: etcd's hash, the latest revision, the number of keys at it, and the database size.
+ * The result of `snapshot status`: etcd's hash, the latest revision, the number of keys at it, the database size, and
+ * the storage version, which is empty if the file records none.
  */
 export interface BackupSummary {
   readonly hash: number;
   readonly revision: number;
   readonly keys: number;
   readonly bytes: number;
+  readonly version: string;
 }
 
 export interface RestoreOptions {
@@ -70,8 +72,6 @@ export interface World {
   ): Promise<{ readonly dataDir: string; readonly revision: number }>;
   out(data: string | Uint8Array): void;
   error(text: string): void;
-  /** Whether standard output and standard error are the same terminal, pipe or file. */
-  sharesOutput(): boolean;
 }
 
 export const FORMATS = ["fields", "json", "protobuf", "simple", "table"] as const;
@@ -93,8 +93,6 @@ export interface GlobalFlags extends Access {
   /** The `--write-out` format, already checked to be one that the command supports. */
   readonly format: Format;
   readonly hex: boolean;
-  /** Where etcdctl's output has changed between releases, the one to follow. Release 2d1094b followed 3.4. */
-  readonly compat: "3.4" | "3.7";
 }
 
 /** What the clients of one `Access` share, so that a thousand of them read the TLS files and log in only once. */

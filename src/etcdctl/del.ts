@@ -22,12 +22,12 @@ export function delCommand(): Command {
     .option("--from-key", "delete keys that are greater than or equal to the given key using byte compare")
     .option("--prefix", "delete keys with matching prefix")
     .option("--prev-kv", "return deleted key-value pairs")
-    .option("--range", "delete up to range_end without the warning and delay of --compat=3.7");
+    .option("--range", "delete up to range_end without a warning and a delay of 2 seconds");
 }
 
 export async function del(context: Context, args: readonly string[], options: DelOptions): Promise<void> {
   const request = delRequest(args, options);
-  if (args.length === 2 && !options.range && context.flags.compat === "3.7") {
+  if (args.length === 2 && !options.range) {
     const { world } = context;
     world.error(
       `Warning: Keys between ${args.map(goQuoted).join(" and ")} will be deleted. Please interrupt the command within ` +

@@ -144,15 +144,8 @@ function ignore(code: number): (error: unknown) => null {
 }
 
 function printHealth(context: Context, { endpoint, took, error }: Health): void {
-  const { world, flags } = context;
-  if (error !== null) {
-    world.error(`${endpoint} is unhealthy: failed to commit proposal: ${error}`);
-    return;
-  }
-  const line = `${endpoint} is healthy: successfully committed proposal: took = ${took}`;
-  context.line(line);
-  // Scripts written for release 2d1094b read this line from standard error. After `2>&1` they must see it only once.
-  if (flags.compat === "3.4" && !world.sharesOutput()) world.error(line);
+  if (error === null) context.line(`${endpoint} is healthy: successfully committed proposal: took = ${took}`);
+  else context.world.error(`${endpoint} is unhealthy: failed to commit proposal: ${error}`);
 }
 
 function healthReport({ endpoint, took, error }: Health): Report {
@@ -168,10 +161,7 @@ function healthReport({ endpoint, took, error }: Health): Report {
 const RAFT_COLUMNS = ["IS LEADER", "IS LEARNER", "RAFT TERM", "RAFT INDEX", "RAFT APPLIED INDEX", "ERRORS"];
 const STORAGE_COLUMNS = ["STORAGE VERSION", "DB SIZE", "IN USE", "PERCENTAGE NOT IN USE", "QUOTA"];
 const DOWNGRADE_COLUMNS = ["DOWNGRADE TARGET VERSION", "DOWNGRADE ENABLED"];
-const STATUS_COLUMNS = {
-  "3.4": ["ENDPOINT", "ID", "VERSION", "DB SIZE", ...RAFT_COLUMNS],
-  "3.7": ["ENDPOINT", "ID", "VERSION", ...STORAGE_COLUMNS, ...RAFT_COLUMNS, ...DOWNGRADE_COLUMNS],
-};
+const STATUS_COLUMNS = ["ENDPOINT", "ID", "VERSION", ...STORAGE_COLUMNS, ...RAFT_COLUMNS, ...DOWNGRADE_COLUMNS];
 
 export async function endpointStatus(
   context: Context,
@@ -181,7 +171,7 @@ export async function endpointStatus(
   const { reports, failure } = await collect(context, options, "status", async ({ maintenance }, endpoint) =>
     statusReport(endpoint, await maintenance.status()),
   );
-  printReports(context, STATUS_COLUMNS[context.flags.compat], reports);
+  printReports(context, STATUS_COLUMNS, reports);
   if (failure !== null) throw new CommandError(ExitCode.ERROR, "");
 }
 
@@ -231,8 +221,6 @@ interface HashOptions extends EndpointOptions {
   readonly rev: string;
 }
 
-const HASH_COLUMNS = { "3.4": ["ENDPOINT", "HASH"], "3.7": ["ENDPOINT", "HASH", "HASH REVISION"] };
-
 export async function endpointHashKv(context: Context, _args: readonly string[], options: HashOptions): Promise<void> {
   const parsed = parseInt64(options.rev, 10);
   if (typeof parsed === "string")
@@ -248,6 +236,6 @@ export async function endpointHashKv(context: Context, _args: readonly string[],
       fields: { Endpoint: goQuoted(endpoint), Hash: hash, HashRevision: hashRevision },
     };
   });
-  printReports(context, HASH_COLUMNS[context.flags.compat], reports);
+  printReports(context, ["ENDPOINT", "HASH", "HASH REVISION"], reports);
   if (failure !== null) throw new CommandError(ExitCode.ERROR, failure);
 }

@@ -7,17 +7,14 @@ import type { Context } from "./context.ts";
 import { type Output, writeOutput } from "./output.ts";
 import { encodeLosslessly } from "./raw-bytes.ts";
 
-type Style = Pick<Context["flags"], "hex" | "compat">;
+type Style = Pick<Context["flags"], "hex">;
 
 /** Repeated fields whose values are printed on one line. */
 const LISTS: ReadonlySet<string> = new Set(["roles", "users"]);
 /** Repeated messages that are each followed by an empty line. */
 const PARAGRAPHS: ReadonlySet<string> = new Set(["members", "alarms"]);
-/** Values that are omitted: an empty error, and in 3.7 the zero revision of responses that do not concern keys. */
-const OMITTED: Readonly<Record<Style["compat"], ReadonlyMap<string, unknown>>> = {
-  "3.4": new Map([["error", ""]]),
-  "3.7": new Map(Object.entries({ error: "", revision: 0 })),
-};
+/** Values that are omitted: an empty error, and the zero revision of responses that do not concern keys. */
+const OMITTED: ReadonlyMap<string, unknown> = new Map(Object.entries({ error: "", revision: 0 }));
 const NAMES: Readonly<Record<string, string>> = { alarm: "AlarmType", keys: "Key" };
 
 /** A field, with what each of its lines begins with. */
@@ -54,11 +51,10 @@ export function addEventFields(output: Output, { type, kv, prevKv }: Event, styl
 }
 
 function addMessage(output: Output, fields: readonly Labelled[], message: unknown, style: Style): void {
-  const omitted = OMITTED[style.compat];
   for (const one of fields) {
     const { field, label } = one;
     const value = valueIn(field, message);
-    if (value === undefined || value === null || omitted.get(field.name) === value) continue;
+    if (value === undefined || value === null || OMITTED.get(field.name) === value) continue;
     if (!field.repeated) addField(output, one, value, style);
     else if (LISTS.has(field.name)) {
       output.text(label);

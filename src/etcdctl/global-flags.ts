@@ -22,12 +22,9 @@ export const GLOBAL_OPTIONS: readonly Option[] = [
   new Option("--max-recv-bytes <bytes>", "largest response to accept; 0 for 2 GiB").default("0"),
   new Option("--hex", "print byte strings as hex encoded strings"),
   new Option("-w, --write-out <format>", "set the output format").choices(FORMATS).default("simple"),
-  new Option("--compat <version>", "the etcdctl release whose output to reproduce")
-    .choices(["3.4", "3.7"])
-    .default("3.4"),
   ...LOGIN_OPTIONS,
   ...TLS_OPTIONS,
-  // Accepted for compatibility and ignored: this client manages its own keepalives and has no debug log.
+  // These flags of etcdctl are ignored, because this client manages its own keepalives and has no debug log.
   new Option("--keepalive-time <duration>", "keepalive time for client connections").hideHelp(),
   new Option("--keepalive-timeout <duration>", "keepalive timeout for client connections").hideHelp(),
   new Option("--debug", "enable client-side debug logging").hideHelp(),
@@ -44,8 +41,6 @@ export async function globalFlags(line: CommandLine, world: World, formats: read
   const format = formats.find((candidate) => candidate === text("write-out"));
   if (format === undefined)
     throw new CommandError(ExitCode.BAD_FEATURE, `${text("write-out")} not supported as output format`);
-  const compat = text("compat");
-  if (compat !== "3.4" && compat !== "3.7") throw invalid(compat, "compat", "expected 3.4 or 3.7");
   const commandTimeoutMs = duration(text("command-timeout"), "command-timeout");
   if (commandTimeoutMs === 0) throw invalid(text("command-timeout"), "command-timeout", "must be greater than 0");
   const dialTimeoutMs = duration(text("dial-timeout"), "dial-timeout") || Number.POSITIVE_INFINITY;
@@ -67,7 +62,7 @@ export async function globalFlags(line: CommandLine, world: World, formats: read
   const token = text("auth-jwt-token");
   const user = token === "" ? await credentials(text("user"), text("password"), "Password: ", world) : { token };
   const messageLimits = { maxSendBytes, maxReceiveBytes };
-  return { endpoints, tls, user, commandTimeoutMs, dialTimeoutMs, messageLimits, format, hex: isOn("hex"), compat };
+  return { endpoints, tls, user, commandTimeoutMs, dialTimeoutMs, messageLimits, format, hex: isOn("hex") };
 }
 
 /** As in Go's etcdctl, an empty variable counts as unset, and giving both the flag and its variable is an error. */

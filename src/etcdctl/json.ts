@@ -1,17 +1,14 @@
 /** The `-w json` output format. */
 import { type FieldInfo, type MessageCodec, valueIn } from "../proto/wire.ts";
 
-/** The variations of etcdctl 3.7. */
 export interface JsonStyle {
-  /** Names the member of a oneof as in the .proto file, instead of by its Go type. */
-  readonly protoNames?: boolean;
   /** Prints member and cluster IDs as hexadecimal strings. */
   readonly hexIds?: boolean;
 }
 
 /**
  * Formats a message as Go's encoding/json formats etcd's structs: the .proto field names, zero values omitted, bytes in
- * base64, 64-bit integers as plain numbers, and a oneof wrapped in Go's type names.
+ * base64, 64-bit integers as plain numbers, and a oneof as an object under its Go name.
  */
 export function goJson<Message>(codec: MessageCodec<Message>, message: Message, style: JsonStyle = {}): string {
   const parts: string[] = [];
@@ -43,8 +40,7 @@ function fieldJson(field: FieldInfo, value: unknown, style: JsonStyle): string |
 
 function memberJson(field: FieldInfo, value: unknown, style: JsonStyle): string | null {
   if (value === undefined) return null;
-  const name = style.protoNames ? field.name : capitalized(field.key);
-  return `"${capitalized(field.oneof as string)}":{"${name}":${valueJson(field, value, style)}}`;
+  return `"${capitalized(field.oneof as string)}":{"${field.name}":${valueJson(field, value, style)}}`;
 }
 
 function valueJson(field: FieldInfo, value: unknown, style: JsonStyle): string {

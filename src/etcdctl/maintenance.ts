@@ -1,12 +1,6 @@
 /** The `compaction`, `alarm` and `defrag` commands. */
 import { Command } from "commander";
-import {
-  AlarmAction,
-  type AlarmMember,
-  AlarmResponse,
-  AlarmType,
-  CompactionResponse,
-} from "../proto/gen/etcdserverpb.ts";
+import { AlarmAction, type AlarmMember, AlarmResponse, AlarmType } from "../proto/gen/etcdserverpb.ts";
 import { nameOfValue } from "../proto/wire.ts";
 import type { Context } from "./context.ts";
 import { clusterFlag, type EndpointOptions, endpointsOf } from "./endpoint.ts";
@@ -34,11 +28,9 @@ export async function compaction(
   if (text === undefined || args.length !== 1) throw badArguments("compaction command needs 1 argument");
   if (!/^[+-]?\d+$/.test(text))
     throw new CommandError(ExitCode.ERROR, `strconv.ParseInt: parsing ${JSON.stringify(text)}: invalid syntax`);
-  const response = await context.client().kv.compact({ revision: Number(text), physical });
-  const simple = (): void => context.line(`compacted revision ${Number(text)}`);
-  // etcdctl ignores `--write-out` here, and release 2d1094b did not.
-  if (context.flags.compat === "3.7") simple();
-  else print(context, CompactionResponse, response, simple);
+  await context.client().kv.compact({ revision: Number(text), physical });
+  // Like etcdctl, this command ignores `--write-out`.
+  context.line(`compacted revision ${Number(text)}`);
 }
 
 export function alarmListCommand(): Command {
@@ -66,9 +58,8 @@ export async function alarmDisarm(context: Context): Promise<void> {
 }
 
 function printAlarms(context: Context, { alarms }: AlarmResponse): void {
-  const end = context.flags.compat === "3.7" ? "" : " ";
   for (const { memberId, alarm } of alarms)
-    context.line(`memberID:${memberId} alarm:${nameOfValue(AlarmType, alarm) ?? alarm}${end}`);
+    context.line(`memberID:${memberId} alarm:${nameOfValue(AlarmType, alarm) ?? alarm}`);
 }
 
 export function defragCommand(): Command {
@@ -79,18 +70,16 @@ export function defragCommand(): Command {
 
 export async function defrag(context: Context, _args: readonly string[], options: EndpointOptions): Promise<void> {
   const { clock } = context.world;
-  const isTimed = context.flags.compat === "3.7";
   let failed = false;
   for (const endpoint of await endpointsOf(context, options)) {
     const startMs = clock.monotonicMs();
-    const took = (): string => `. took ${formatDuration(clock.monotonicMs() - startMs)}`;
+    const took = (): string => `took ${formatDuration(clock.monotonicMs() - startMs)}`;
     try {
       await context.client([endpoint]).maintenance.defragment();
-      context.line(`Finished defragmenting etcd member[${endpoint}]${isTimed ? took() : ""}`);
+      context.line(`Finished defragmenting etcd member[${endpoint}]. ${took()}`);
     } catch (error) {
       failed = true;
-      const cause = errorText(error as Error);
-      context.world.error(`Failed to defragment etcd member[${endpoint}]${isTimed ? `${took()}.` : ""} (${cause})`);
+      context.world.error(`Failed to defragment etcd member[${endpoint}]. ${took()}. (${errorText(error as Error)})`);
     }
   }
   if (failed) throw new CommandError(ExitCode.ERROR, "");

@@ -78,7 +78,7 @@ export async function memberAdd(context: Context, args: readonly string[], optio
   for (const url of peerUrls) checkUrl(url);
   const response = await context.client().cluster.memberAdd({ peerUrls, isLearner: options.learner });
   const id = response.member?.id ?? 0n;
-  const what = response.member?.isLearner && context.flags.compat === "3.7" ? "added as learner to" : "added to";
+  const what = response.member?.isLearner ? "added as learner to" : "added to";
   printResponse(context, MemberAddResponse, response, () => printChange(context, id, what, response.header));
   if (context.flags.format !== "simple") return;
   const cluster = response.members.flatMap((member) =>
@@ -141,15 +141,14 @@ export async function memberPromote(context: Context, args: readonly string[]): 
   );
 }
 
-/** Like `print`, except that etcdctl 3.7 applies `--hex` to the IDs in the JSON of the member commands. */
+/** Like `print`, except that etcdctl applies `--hex` to the IDs in the JSON of the member commands. */
 function printResponse<Message>(
   context: Context,
   codec: MessageCodec<Message>,
   response: Message,
   simple: (context: Context, response: Message) => void,
 ): void {
-  const hexIds = context.flags.hex && context.flags.compat === "3.7";
-  print(context, codec, response, simple, () => goJson(codec, response, { hexIds }));
+  print(context, codec, response, simple, () => goJson(codec, response, { hexIds: context.flags.hex }));
 }
 
 function printChange(context: Context, id: bigint, what: string, header: ResponseHeader | null): void {

@@ -1,7 +1,6 @@
 /** Runs an etcdctl command line with real I/O. Used by `etcdctl-ts` and by `etcd-ts snapshot`. */
 
 import { isUtf8 } from "node:buffer";
-import { fstatSync } from "node:fs";
 import { basename } from "node:path";
 import { Writable } from "node:stream";
 import type { Endpoint } from "../client/endpoints.ts";
@@ -41,7 +40,6 @@ export async function runEtcdctl(name: string, argv: readonly string[]): Promise
     restoreBackup: async (path, options) => (await import("../etcd/restore/restore.ts")).restore(path, options),
     out: (data) => process.stdout.write(data),
     error: (text) => process.stderr.write(`${text}\n`),
-    sharesOutput,
   };
   try {
     requireUtf8Variables();
@@ -55,11 +53,6 @@ export async function runEtcdctl(name: string, argv: readonly string[]): Promise
 function executableName(): string {
   const name = basename(process.argv[1] ?? "");
   return /^\w[\w-]*$/.test(name) ? name : "etcdctl-ts";
-}
-
-function sharesOutput(): boolean {
-  const [out, error] = [fstatSync(1, { bigint: true }), fstatSync(2, { bigint: true })];
-  return out.dev === error.dev && out.ino === error.ino;
 }
 
 function tlsOptions({ cacert, cert, key, skipVerify, serverName }: TlsFlags): TlsOptions {

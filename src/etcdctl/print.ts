@@ -22,8 +22,7 @@ export function print<Message>(
   codec: MessageCodec<Message>,
   response: Message,
   simple: (context: Context, response: Message) => void,
-  json: (response: Message) => string = (message) =>
-    goJson(codec, message, { protoNames: context.flags.compat === "3.7" }),
+  json: (response: Message) => string = (message) => goJson(codec, message),
 ): void {
   const { format } = context.flags;
   if (format === "json") context.line(json(response));

@@ -1,4 +1,4 @@
-/** The `snapshot restore` command, with the flags of etcdctl 3.4 and etcdutl 3.7. */
+/** The `snapshot restore` command, with the flags of etcdutl. */
 import { Command, Option } from "commander";
 import type { Context } from "./context.ts";
 import { badArguments, CommandError, ExitCode } from "./errors.ts";

@@ -117,8 +117,7 @@ function rangeOf([key = "", end]: readonly string[], { prefix, fromKey }: RangeO
 }
 
 export function printRole(context: Context, name: string, response: AuthRoleGetResponse): void {
-  const { format, compat } = context.flags;
-  if (format === "fields" && compat === "3.7") {
+  if (context.flags.format === "fields") {
     // etcdctl has two spaces in this one line.
     context.lines(
       fieldLines(AuthRoleGetResponse, response, context.flags).map((line) => line.replace(/^"PermType" :/, "$& ")),
@@ -126,7 +125,7 @@ export function printRole(context: Context, name: string, response: AuthRoleGetR
     return;
   }
   // The root role may access all keys without being granted any.
-  const isImplicit = compat === "3.7" && name === "root" && response.perm.length === 0;
+  const isImplicit = name === "root" && response.perm.length === 0;
   const everything = { permType: PermissionType.READWRITE, key: new Uint8Array(0), rangeEnd: new Uint8Array(1) };
   print(context, AuthRoleGetResponse, response, () => {
     context.line(`Role ${name}`);

@@ -31,7 +31,7 @@ export async function snapshotSave(context: Context, args: readonly string[]): P
     throw failed(errorText(error));
   });
   context.line(`Snapshot saved at ${path}`);
-  if (version !== "" && context.flags.compat === "3.7") context.line(`Server version ${version}`);
+  if (version !== "") context.line(`Server version ${version}`);
 }
 
 /** Returns the snapshot's storage version. */
@@ -97,13 +97,14 @@ export async function snapshotStatus(context: Context, args: readonly string[]):
   const found = await context.world.readBackup(path).catch((error: Error) => {
     throw new CommandError(ExitCode.ERROR, error.message);
   });
-  const { hash, revision, keys: totalKey, bytes: totalSize } = found;
+  const { hash, revision, keys: totalKey, bytes: totalSize, version } = found;
   if (context.flags.format === "json") {
-    context.line(JSON.stringify({ hash, revision, totalKey, totalSize }));
+    context.line(JSON.stringify({ hash, revision, totalKey, totalSize, version }));
     return;
   }
-  const row = [hash.toString(16), `${revision}`, `${totalKey}`, formatSize(totalSize)];
-  if (context.flags.format === "table") printTable(context, ["HASH", "REVISION", "TOTAL KEYS", "TOTAL SIZE"], [row]);
+  const row = [hash.toString(16), `${revision}`, `${totalKey}`, formatSize(totalSize), version];
+  if (context.flags.format === "table")
+    printTable(context, ["HASH", "REVISION", "TOTAL KEYS", "TOTAL SIZE", "VERSION"], [row]);
   else context.line(row.join(", "));
 }
 

@@ -75,8 +75,7 @@ function parseWatch(
   preset: readonly string[],
 ): Watch {
   if (separator === args.length) throw badArguments("bad number of arguments (found separator --, but no commands)");
-  // Without a key before it, `--` only ends the flags, as in `watch -- -key`.
-  const split = separator === null || separator + preset.length === 0 ? args.length : separator;
+  const split = separator ?? args.length;
   if (preset.length > 0 && split > 0) throw badArguments("bad number of arguments (found conflicting environment key)");
   const keys = [...preset, ...args.slice(0, split)];
   if (keys.length === 0 || keys.length > 2) throw badArguments("bad number of arguments");
@@ -125,17 +124,16 @@ async function interact(context: Context, preset: readonly string[]): Promise<vo
 
 /** Prints a watch's events and runs its command for each, one at a time. Resolves when the watch has ended. */
 async function follow(context: Context, client: EtcdClient, { request, command }: Watch): Promise<void> {
-  const { format, compat } = context.flags;
   try {
     for await (const response of pacedWatch(client.watch, request)) {
       const revision = response.header?.revision ?? 0;
       if (response.events.length === 0) context.line(`progress notify: ${revision}`);
-      if (response.events.length > 0 || compat === "3.7") printWatch(context, response);
+      printWatch(context, response);
       if (command.length > 0) for (const event of response.events) await execute(context, command, event, revision);
     }
   } catch (error) {
     if (!(error instanceof WatchError)) throw error;
-    if (error.response !== null && format !== "simple") printWatch(context, error.response);
+    if (error.response !== null && context.flags.format !== "simple") printWatch(context, error.response);
     context.world.error(`watch was canceled (${error.message})`);
   }
 }
@@ -155,16 +153,14 @@ async function execute(context: Context, command: readonly string[], event: Even
 
 /** The formats follow clientv3's WatchResponse, which has fewer fields than the protobuf message. */
 function printWatch(context: Context, response: WatchResponse): void {
-  const { format, compat } = context.flags;
+  const { format } = context.flags;
   const { events, compactRevision, canceled, created, cancelReason } = response;
   const header = response.header ?? ResponseHeader.create();
   if (format === "json") {
-    const list = events.length === 0 && compat === "3.7" ? "null" : `[${events.map((each) => goJson(Event, each))}]`;
+    const list = events.length === 0 ? "null" : `[${events.map((each) => goJson(Event, each))}]`;
     const start = `"Header":${goJson(ResponseHeader, header)},"Events":${list}`;
-    const reason = compat === "3.7" ? `,"CancelReason":${goString(cancelReason)}` : "";
-    context.line(
-      `{${start},"CompactRevision":${compactRevision},"Canceled":${canceled},"Created":${created}${reason}}`,
-    );
+    const state = `"CompactRevision":${compactRevision},"Canceled":${canceled},"Created":${created}`;
+    context.line(`{${start},${state},"CancelReason":${goString(cancelReason)}}`);
   } else if (format === "protobuf") {
     const shown = WatchResponse.create({ header, events, compactRevision, canceled, created });
     context.world.out(WatchResponse.encode(shown));

@@ -64,10 +64,9 @@ async function flagsOf(
 test("--endpoints accumulates, 0s lifts the dial timeout, and bad values are named", async () => {
   assert.deepEqual((await flagsOf("--endpoints a:1,b:2 --endpoints=c:3")).endpoints, ["a:1", "b:2", "c:3"]);
   assert.equal((await flagsOf("--dial-timeout=0s")).dialTimeoutMs, Number.POSITIVE_INFINITY);
-  assert.equal((await flagsOf("")).compat, "3.4");
-  assert.equal((await flagsOf("", { ETCDCTL_COMPAT: "3.7" })).compat, "3.7");
+  await assert.rejects(flagsOf("--compat=3.4"), { exitCode: 1, message: "unknown flag: --compat" });
   assert.notEqual((await flagsOf("", { ETCDCTL_INSECURE_TRANSPORT: "0" })).tls, null);
-  for (const flag of ["compat=3.5", "max-recv-bytes=-1", "max-request-bytes=1k", "command-timeout=0s"])
+  for (const flag of ["max-recv-bytes=-1", "max-request-bytes=1k", "command-timeout=0s"])
     await assert.rejects(flagsOf(`--${flag}`), { exitCode: 128, message: new RegExp(`"--${flag.split("=")[0]}"`) });
 });
 

@@ -1,7 +1,7 @@
 /** Abbreviated command names resolve as they do in Go's etcdctl. */
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
 import { test } from "node:test";
+import { goEtcdctl, NO_GO_ETCDCTL } from "./go-etcdctl.ts";
 import { etcdctl } from "./world.ts";
 
 const GROUPS: Readonly<Record<string, readonly string[]>> = {
@@ -22,8 +22,11 @@ const WORDS: readonly (readonly string[])[] = Object.entries(GROUPS).flatMap(([g
 
 /** The command that the words resolve to; only the group if the last word is ambiguous, and null if nothing matches. */
 async function meaning(words: readonly string[]): Promise<string | null> {
-  const { stdout } = await etcdctl("127.0.0.1:1", [...words, "--help"]);
-  return /^Usage: etcdctl ([a-z- ]+?) [[<]/.exec(stdout)?.[1] ?? null;
+  return commandOf((await etcdctl("127.0.0.1:1", [...words, "--help"])).stdout);
+}
+
+function commandOf(help: string): string | null {
+  return /^Usage:\s+etcdctl ([a-z- ]+?)( [[<]|$)/m.exec(help)?.[1] ?? null;
 }
 
 test("an unambiguous prefix selects its command, at every level", async () => {
@@ -46,17 +49,12 @@ test("an unambiguous prefix selects its command, at every level", async () => {
   assert.doesNotMatch((await etcdctl("127.0.0.1:1", ["--help"])).stdout, /\|/);
 });
 
-const found = spawnSync("etcdctl", ["version"], {
-  encoding: "utf8",
-  env: { PATH: process.env["PATH"], ETCDCTL_API: "3" },
-});
-const skip = /^API version: 3\.4$/m.test(found.stdout ?? "") ? false : "no etcdctl 3.4 is installed";
-
-test("every prefix resolves to the same command as in Go's etcdctl", { skip }, async () => {
+test("every prefix resolves to the same command as in Go's etcdctl", { skip: NO_GO_ETCDCTL }, async () => {
   for (const words of WORDS) {
-    const { stdout } = spawnSync("etcdctl", [...words, "--help"], { encoding: "utf8" });
-    // Go's help usually omits the group's name.
-    const theirs = /^NAME:\n\t(?:[a-z]+ )?([a-z-]+) - /.exec(stdout)?.[1] ?? null;
-    assert.equal((await meaning(words))?.split(" ").at(-1) ?? null, theirs, words.join(" "));
+    const theirs = commandOf((await goEtcdctl("127.0.0.1:1", [...words, "--help"])).stdout);
+    const line = words.join(" ");
+    // Go has moved `snapshot status` to etcdutl, so only our command has two subcommands that begin with "s".
+    const expected = line === "snapshot s" ? "snapshot" : line.startsWith("snapshot st") ? "snapshot status" : theirs;
+    assert.equal(await meaning(words), expected, line);
   }
 });

@@ -20,7 +20,8 @@ describe("compared with Go's etcdctl", { skip: NEWEST_ETCDCTL.skip }, () => {
 
   test("the session has both results, and a difference is detected", async () => {
     assert.ok(pair.counts.succeeded > 60 && pair.counts.failed > 25, JSON.stringify(pair.counts));
-    await assert.rejects(pair.compare([{ line: "member list -w table", environment: { ETCDCTL_COMPAT: "3.4" } }]));
+    // Each server grants another ID, which this step does not capture.
+    await assert.rejects(pair.compare(["lease grant 600"]), assert.AssertionError);
   });
 });
 

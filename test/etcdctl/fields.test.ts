@@ -65,32 +65,26 @@ test("the fields format prints one value per line", () => {
   const header = ResponseHeader.create({ clusterId: 10n, memberId: 11n, revision: 3, raftTerm: 2 });
   const kv = KeyValue.create({ key: Buffer.from("k"), value: Buffer.from("v"), modRevision: 3, lease: 12n });
   const response = { kind: "responsePut", value: { header: null, prevKv: kv } } as const;
-  assert.deepEqual(
-    fieldLines(TxnResponse, { header, succeeded: true, responses: [{ response }] }, { hex: false, compat: "3.7" }),
-    [
-      '"ClusterID" : 10',
-      '"MemberID" : 11',
-      '"Revision" : 3',
-      '"RaftTerm" : 2',
-      '"Succeeded" : true',
-      '"PrevKey" : "k"',
-      '"PrevCreateRevision" : 0',
-      '"PrevModRevision" : 3',
-      '"PrevVersion" : 0',
-      '"PrevValue" : "v"',
-      '"PrevLease" : 12',
-    ],
-  );
-  const grant = LeaseGrantResponse.create({ id: 12n, ttl: 5 });
-  assert.deepEqual(fieldLines(LeaseGrantResponse, grant, { hex: true, compat: "3.7" }), [
-    '"ID" : 000000000000000c',
-    '"TTL" : 5',
+  assert.deepEqual(fieldLines(TxnResponse, { header, succeeded: true, responses: [{ response }] }, { hex: false }), [
+    '"ClusterID" : 10',
+    '"MemberID" : 11',
+    '"Revision" : 3',
+    '"RaftTerm" : 2',
+    '"Succeeded" : true',
+    '"PrevKey" : "k"',
+    '"PrevCreateRevision" : 0',
+    '"PrevModRevision" : 3',
+    '"PrevVersion" : 0',
+    '"PrevValue" : "v"',
+    '"PrevLease" : 12',
   ]);
+  const grant = LeaseGrantResponse.create({ id: 12n, ttl: 5 });
+  assert.deepEqual(fieldLines(LeaseGrantResponse, grant, { hex: true }), ['"ID" : 000000000000000c', '"TTL" : 5']);
   const alarms = [{ memberId: 11n, alarm: AlarmType.NOSPACE }];
   const lines = ['"MemberID" : b', '"AlarmType" : NOSPACE', ""];
-  assert.deepEqual(fieldLines(AlarmResponse, { header: null, alarms }, { hex: true, compat: "3.7" }), lines);
+  assert.deepEqual(fieldLines(AlarmResponse, { header: null, alarms }, { hex: true }), lines);
   const roles = AuthRoleListResponse.create({ roles: ["a", "b"] });
-  assert.deepEqual(fieldLines(AuthRoleListResponse, roles, { hex: false, compat: "3.7" }), ['"Roles" : "a" "b"']);
+  assert.deepEqual(fieldLines(AuthRoleListResponse, roles, { hex: false }), ['"Roles" : "a" "b"']);
 });
 
 test("the protobuf format prints the encoded response", () => {

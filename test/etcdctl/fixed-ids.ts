@@ -4,16 +4,18 @@ import type { Owner } from "../support/owner.ts";
 
 /**
  * A single-member cluster that advertises fixed URLs and a fixed token, which determine its IDs, but listens on free
- * ports. Resolves when it is ready.
+ * ports. Resolves when it is ready. `binary` is Go etcd's program (default: `etcd` on the PATH).
  */
 export async function startWithFixedIds(
   owner: Owner,
   kind: ServerKind,
   flags: readonly string[] = [],
+  binary = "etcd",
 ): Promise<ServerProcess> {
   const [clientPort, peerPort] = (await freePorts(owner, 2)) as [number, number];
   const server = new ServerProcess(owner, {
     kind,
+    binary,
     clientPort,
     peerPort,
     advertiseClientUrl: "http://127.0.0.1:33790",

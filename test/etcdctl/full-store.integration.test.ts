@@ -42,7 +42,7 @@ for (const kind of ["etcd-ts", "etcd"] as const) {
     assert.equal(status, 0, stderr);
     assert.match(
       stdout,
-      /^compacted revision \d+\nFinished defragmenting etcd member\[:\d+\]\nmemberID:\d+ alarm:NOSPACE \nOK\n$/,
+      /^compacted revision \d+\nFinished defragmenting etcd member\[:\d+\]\. took \S+\nmemberID:\d+ alarm:NOSPACE\nOK\n$/,
     );
   });
 }

@@ -1,28 +1,31 @@
-/** Runs Go's etcdctl 3.4, whose output etcdctl-ts reproduces by default. differential/ compares with the newest. */
+/** Runs the newest etcdctl of Go etcd, whose output etcdctl-ts reproduces. */
 import assert from "node:assert/strict";
-import { execFile, spawnSync } from "node:child_process";
+import { execFile } from "node:child_process";
 import { splitWords } from "../../src/etcdctl/txn-parse.ts";
+import { NEWEST_ETCDCTL } from "../support/etcd-tools.ts";
 import { etcdctl, type Result } from "./world.ts";
 
 const TIMEOUT_MS = 20_000;
-const ENVIRONMENT = { PATH: process.env["PATH"], ETCDCTL_API: "3" };
-const version = spawnSync("etcdctl", ["version"], { encoding: "utf8", env: ENVIRONMENT }).stdout ?? "";
 
-/** The reason to skip tests that need Go's etcdctl 3.4, or false. */
-export const NO_GO_ETCDCTL: string | false =
-  !version.startsWith("etcdctl version: 3.4.") && "no etcdctl 3.4 on the PATH (Debian package etcd-client)";
+/** The reason to skip tests that need Go's etcdctl, or false. */
+export const NO_GO_ETCDCTL: string | false = NEWEST_ETCDCTL.skip;
 
 /** Runs one command line. The result omits the log of Go's client library. Rejects if etcdctl does not exit in time. */
 export function goEtcdctl(endpoint: string, args: readonly string[], stdin = ""): Promise<Result> {
-  const env = { ...ENVIRONMENT, ETCDCTL_ENDPOINTS: endpoint };
+  const options = { env: { ETCDCTL_ENDPOINTS: endpoint }, timeout: TIMEOUT_MS };
   return new Promise((resolve, reject) => {
-    const child = execFile("etcdctl", args, { env, timeout: TIMEOUT_MS }, (error, stdout, stderr) => {
+    const child = execFile(NEWEST_ETCDCTL.etcdctl, args, options, (error, stdout, stderr) => {
       if (child.exitCode === null) reject(error);
       else resolve({ exit: child.exitCode, stdout, stderr: stderr.replace(/^\{"level":.*\n/gm, "") });
     });
     // A command may exit without reading its input.
     child.stdin?.on("error", () => {}).end(stdin);
   });
+}
+
+/** Masks the duration that a command reports, and the spaces that Go's protobuf text format varies between builds. */
+export function masked({ stdout, ...rest }: Result): Result {
+  return { ...rest, stdout: stdout.replace(/(took (= )?)[\d.]+[µm]?s/g, "$1T").replace(/ +alarm:/g, " alarm:") };
 }
 
 export interface CaseOptions {
@@ -45,5 +48,5 @@ export async function compareWithGo(
   const expected = await goEtcdctl(endpoint, args, stdin);
   assert.equal(expected.exit, exit, `${line}: ${expected.stderr}`);
   seen.length = 0;
-  assert.deepEqual({ line, ...(await etcdctl(endpoint, args, stdin)) }, { line, ...expected });
+  assert.deepEqual({ line, ...masked(await etcdctl(endpoint, args, stdin)) }, { line, ...masked(expected) });
 }

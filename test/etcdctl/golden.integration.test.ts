@@ -6,6 +6,7 @@ import { after, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { GrpcError, StatusCode } from "../../src/grpc/status.ts";
 import {
+  AlarmResponse,
   DeleteRangeResponse,
   MemberAddResponse,
   MemberListResponse,
@@ -46,6 +47,7 @@ before(async () => {
     server.unary(Cluster.MemberRemove, reply);
     server.unary(Cluster.MemberUpdate, reply);
     server.unary(Cluster.MemberPromote, reply);
+    server.unary(Maintenance.Alarm, () => AlarmResponse.create());
     server.unary(Maintenance.MoveLeader, reply);
     server.unary(Maintenance.Status, reply);
     server.streaming(Watch.Watch, (stream) => {
@@ -290,11 +292,7 @@ test("member list and endpoint health are what etcdctl prints", { skip: NO_GO_ET
     members = MemberListResponse.create({ header, members: listed });
     for (const format of ["simple", "json", "table"]) await compare(`member list -w ${format}`, null);
   }
-  answer = range();
-  const took = /[\d.]+(µs|ms|s)\b/;
-  const healthy = await etcdctl(member.endpoint, ["endpoint", "health"]);
-  const expected = await goEtcdctl(member.endpoint, ["endpoint", "health"]);
-  assert.equal(healthy.stderr.replace(took, "T"), expected.stderr.replace(took, "T"));
+  await compare("endpoint health", range());
   const json = await etcdctl(member.endpoint, ["endpoint", "health", "-w", "json"]);
   assert.match(json.stdout, /^\[\{"endpoint":"[^"]+","health":true,"took":"[^"]+"\}\]\n$/);
 });

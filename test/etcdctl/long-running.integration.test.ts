@@ -193,14 +193,16 @@ test("watch runs its command without a shell, and ends when that cannot be start
   assert.equal(stdout, '$HOME; touch made "$(touch made); `touch made`\\x00"\n');
   assert.match(stderr, /^spawn E2BIG\ncommand \["node" .*\] error \(exit status 1\)\n$/);
   assert.deepEqual(readdirSync(folder), ["ctl"]);
-  // As in release 2d1094b, `--` before the key only ends the flags.
-  await client.kv.compact({ revision: (header?.revision ?? 0) + 1 });
-  assert.match((await run("watch --rev 1 -- -w")).stderr, /has been compacted/);
 });
 
-test("a healthy endpoint is reported on each of the two streams, and once if they are merged", () => {
-  const { stdout, stderr } = bash("ctl endpoint health; ctl endpoint health 2>&1");
-  assert.deepEqual([stdout.match(/is healthy/g)?.length, stderr.match(/is healthy/g)?.length], [2, 1]);
+test("a watch with a command but no key is refused", async () => {
+  const stderr = "Error: bad number of arguments\n";
+  assert.deepEqual(await run("watch -- ./reload.sh"), { exit: 128, stdout: "", stderr });
+});
+
+test("a healthy endpoint is reported on standard output alone", () => {
+  const { stdout, stderr } = bash("ctl endpoint health");
+  assert.deepEqual([stdout.match(/is healthy/g)?.length, stderr], [1, ""]);
 });
 
 test("the bash script completes the program under its installed name", () => {
@@ -226,13 +228,15 @@ test("get --stream joins its chunks, and passes over an endpoint that is down", 
     assert.deepEqual(await run(`--endpoints ${list} get m/ --prefix -w json --stream`), expected);
 });
 
-test("without --compat, the output of release 2d1094b stays where etcdctl 3.7 has changed it", async () => {
+test("the output is that of etcdctl 3.7 where 3.4 has another, and del waits unless it gets --range", async () => {
   const txn = begin("txn -w json");
   txn.stdin.end("\nput k v\n\n\n");
-  assert.match((await txn.result).stdout, /"Response":\{"ResponsePut":/);
-  assert.match((await run("member list -w json --hex")).stdout, /"ID":\d+,/);
-  assert.deepEqual(await run("del k l"), { exit: 0, stdout: "1\n", stderr: "" });
+  assert.match((await txn.result).stdout, /"Response":\{"response_put":/);
+  assert.match((await run("member list -w json --hex")).stdout, /"ID":"[\da-f]+",/);
+  assert.deepEqual(await run("del k l --range"), { exit: 0, stdout: "1\n", stderr: "" });
+  const startMs = performance.now();
+  assert.match((await run("del k l")).stderr, /^Warning: Keys between "k" and "l" will be deleted\./);
+  assert.ok(performance.now() - startMs >= 2000);
   const path = join(folder, "snap.db");
-  assert.match((await asRoot(`snapshot save ${path} --compat 3.7`)).stdout, /\nServer version 3\.7\.0\n$/);
-  assert.equal((await asRoot(`snapshot save ${path}`)).stdout, `Snapshot saved at ${path}\n`);
+  assert.equal((await asRoot(`snapshot save ${path}`)).stdout, `Snapshot saved at ${path}\nServer version 3.7.0\n`);
 });

@@ -25,13 +25,16 @@ for (const kind of ["etcd-ts", "etcd"] as const) {
 
     test("endpoint health reports a committed proposal", async () => {
       const health = await etcdctl(server.endpoint, ["endpoint", "health"]);
-      assert.match(health.stderr, /is healthy: successfully committed proposal: took = [\d.]+(µs|ms|s)\n$/);
+      assert.match(health.stdout, /is healthy: successfully committed proposal: took = [\d.]+(µs|ms|s)\n$/);
       assert.equal(health.exit, 0);
     });
 
     test("endpoint status names the member, its leader and the indexes", async () => {
       const { stdout } = await etcdctl(server.endpoint, ["endpoint", "status"]);
-      assert.match(stdout, /^127\.0\.0\.1:\d+, [0-9a-f]+, 3\.\d+\.\d+, [\d.]+ \w+, true, false, \d+, \d+, \d+, \n$/);
+      assert.match(
+        stdout,
+        /^127\.0\.0\.1:\d+, [0-9a-f]+, 3\.\d+\.\d+, [\d.]*, ([\d.]+ \w+, ){2}\d+%, [\d.]+ \w+, true, false, (\d+, ){3}, , false\n$/,
+      );
     });
 
     test("a saved snapshot is summarized by the real executable", async (context) => {
@@ -40,7 +43,12 @@ for (const kind of ["etcd-ts", "etcd"] as const) {
       for (const word of ["s/1", "s/2", "s/3"]) await etcdctl(server.endpoint, ["put", word, "v"]);
       await etcdctl(server.endpoint, ["del", "s/2"]);
       const saved = await etcdctl(server.endpoint, ["snapshot", "save", path]);
-      assert.deepEqual(saved, { exit: 0, stdout: `Snapshot saved at ${path}\n`, stderr: "" });
+      // Go etcd has a storage version from 3.6 on.
+      const { storageVersion: version = "" } = JSON.parse(
+        (await etcdctl(server.endpoint, ["endpoint", "status", "-w", "json"])).stdout,
+      )[0].Status;
+      const versionLine = version && `Server version ${version}\n`;
+      assert.deepEqual(saved, { exit: 0, stdout: `Snapshot saved at ${path}\n${versionLine}`, stderr: "" });
       const keys = await etcdctl(server.endpoint, ["get", "", "--from-key", "--keys-only", "-w", "json"]);
       const { header, count } = JSON.parse(keys.stdout) as { header: { revision: number }; count: number };
       const args = [main, "snapshot", "status", path, "-w", "json"];
@@ -48,7 +56,8 @@ for (const kind of ["etcd-ts", "etcd"] as const) {
       assert.deepEqual([status, stderr], [0, ""]);
       // test/system/conformance/restores.integration.test.ts compares the hash with that of etcd's own tools.
       const { hash: _, ...summary } = JSON.parse(stdout) as Readonly<Record<string, number>>;
-      assert.deepEqual(summary, { revision: header.revision, totalKey: count, totalSize: statSync(path).size - 32 });
+      const totalSize = statSync(path).size - 32;
+      assert.deepEqual(summary, { revision: header.revision, totalKey: count, totalSize, version });
       assert.deepEqual(readdirSync(folder), ["snap.db"]);
     });
 

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { splitWords } from "../../src/etcdctl/txn-parse.ts";
-import { type ServerKind, whyUnavailable } from "../support/etcd-server.ts";
+import type { ServerKind } from "../support/etcd-server.ts";
+import { NEWEST_ETCDCTL } from "../support/etcd-tools.ts";
 import { startWithFixedIds } from "./fixed-ids.ts";
 import { goEtcdctl, NO_GO_ETCDCTL } from "./go-etcdctl.ts";
 import { etcdctl, type Result } from "./world.ts";
@@ -82,7 +83,7 @@ async function runSession(
   client: typeof goEtcdctl,
   kind: ServerKind,
 ): Promise<readonly Result[]> {
-  const { endpoint } = await startWithFixedIds(context, kind);
+  const { endpoint } = await startWithFixedIds(context, kind, [], NEWEST_ETCDCTL.server);
   const results = [];
   for (const { line, stdin } of SESSION) {
     const result = await client(endpoint, splitWords(line), stdin);
@@ -91,9 +92,9 @@ async function runSession(
   return results;
 }
 
-const skip = whyUnavailable("etcd") ?? NO_GO_ETCDCTL;
-
-test("a session prints what Go's etcdctl prints on Go etcd, byte for byte", { skip }, async (context) => {
+test("a session prints what Go's etcdctl prints on Go etcd, byte for byte", {
+  skip: NO_GO_ETCDCTL,
+}, async (context) => {
   const expected = await runSession(context, goEtcdctl, "etcd");
   assert.deepEqual(new Set(expected.map(({ exit }) => exit)), new Set([0, 1, 3, 4, 128]));
   for (const [title, client, kind] of [

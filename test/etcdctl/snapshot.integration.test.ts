@@ -12,13 +12,15 @@ import { GrpcError, StatusCode } from "../../src/grpc/status.ts";
 import { SnapshotResponse } from "../../src/proto/gen/etcdserverpb.ts";
 import { Maintenance } from "../../src/proto/gen/rpc.ts";
 import { type FakeMember, startMember } from "../client/member.ts";
-import { whyUnavailable } from "../support/etcd-server.ts";
+import { RELEASES, runTool } from "../support/etcd-tools.ts";
 import { temporaryFolder } from "../support/resources.ts";
+
 import { startWithFixedIds } from "./fixed-ids.ts";
 import { goEtcdctl, NO_GO_ETCDCTL } from "./go-etcdctl.ts";
 import { etcdctl, type Result } from "./world.ts";
 
 const MAIN = fileURLToPath(new URL("../../src/etcdctl/main.js", import.meta.url));
+const NEWEST = RELEASES.at(-1)!;
 const STORE = Uint8Array.from({ length: 6 * 4096 }, (_, i) => i * 7);
 const SUM = new Uint8Array(createHash("sha256").update(STORE).digest());
 
@@ -74,22 +76,21 @@ test("save leaves the store and its SHA-256 in the file, and nothing else", {
   assert.ok(readFileSync(path).equals(Buffer.concat([STORE, SUM])));
 });
 
-test("status prints what etcdctl prints", { skip: whyUnavailable("etcd") ?? NO_GO_ETCDCTL }, async (context) => {
-  clean(context);
-  const { endpoint } = await startWithFixedIds(context, "etcd");
-  await etcdctl(endpoint, ["put", "k", "v"]);
-  await save(endpoint);
-  const status = ["snapshot", "status", path, "-w"];
-  const { hash, revision, totalKey, totalSize } = JSON.parse((await goEtcdctl(endpoint, [...status, "json"])).stdout);
-  const readBackup: Parameters<typeof etcdctl>[4] = async (given) => {
-    assert.equal(given, path);
-    return { hash, revision, keys: totalKey, bytes: totalSize };
-  };
-  for (const format of ["simple", "json", "table"]) {
-    const args = [...status, format];
-    assert.deepEqual(await etcdctl(endpoint, args, "", {}, readBackup), await goEtcdctl(endpoint, args));
-  }
-});
+for (const [kind, release] of [...RELEASES.map((each) => ["etcd", each] as const), ["etcd-ts", NEWEST] as const]) {
+  const title = kind === "etcd" ? release.title : kind;
+  test(`status prints what etcdutl prints for a snapshot of ${title}`, {
+    skip: release.skip || NEWEST.skip,
+  }, async (context) => {
+    clean(context);
+    const { endpoint } = await startWithFixedIds(context, kind, [], release.server);
+    await etcdctl(endpoint, ["put", "k", "v"]);
+    await save(endpoint);
+    for (const format of ["simple", "json", "table"]) {
+      const args = ["snapshot", "status", path, "-w", format];
+      assert.deepEqual(await etcdctl(endpoint, args), { exit: 0, stdout: runTool(NEWEST.tool, ...args), stderr: "" });
+    }
+  });
+}
 
 test("an incomplete or corrupt snapshot is discarded, and an existing file is kept", async (context) => {
   clean(context);

@@ -68,7 +68,6 @@ export function start(
     error: (text) => {
       stderr += `${text}\n`;
     },
-    sharesOutput: () => false,
     ...overrides,
   });
   const stdout = (): Buffer => Buffer.concat(out);
@@ -81,10 +80,9 @@ export function etcdctl(
   args: readonly string[],
   stdin = "",
   env: Record<string, string> = {},
-  readBackup: World["readBackup"] = summaryOfFile,
   interrupted: Promise<void> = new Promise(() => {}),
 ): Promise<Result> {
-  const running = start(args, { ETCDCTL_ENDPOINTS: endpoint, ...env }, { readBackup });
+  const running = start(args, { ETCDCTL_ENDPOINTS: endpoint, ...env });
   running.stdin.end(stdin);
   void interrupted.then(running.interrupt);
   return running.result;

@@ -24,6 +24,8 @@ export interface Summary {
   readonly revision: number;
   /** Number of live keys at that revision. */
   readonly keys: number;
+  /** The storage version. Empty for an LMDB database, and for etcd before 3.6. */
+  readonly version: string;
 }
 
 /** The backup is corrupt, or contains data that cannot be restored. */
@@ -50,12 +52,13 @@ export function contentsOfStore(reader: BucketReader): Contents {
 
 export async function summaryOf(contents: Contents): Promise<Summary> {
   const liveKeys = new Set<string>();
-  let [hash, revision] = [0, 0];
+  let [hash, revision, version] = [0, 0, ""];
   for (const bucket of await contents.buckets()) {
     hash = crc32c(Buffer.from(bucket), hash);
     for await (const rows of contents.rows(bucket)) {
       for (const { key, value } of rows) {
         hash = crc32c(value, crc32c(key, hash));
+        if (bucket === "meta" && String(Buffer.from(key)) === "storageVersion") version = String(Buffer.from(value));
         if (bucket !== "key") continue;
         revision = mainOf(key);
         const name = Buffer.from(KeyValue.decode(value).key).toString("latin1");
@@ -64,7 +67,7 @@ export async function summaryOf(contents: Contents): Promise<Summary> {
       }
     }
   }
-  return { hash, revision, keys: liveKeys.size };
+  return { hash, revision, keys: liveKeys.size, version };
 }
 
 /** Yields the records that a restore writes from an LMDB database: everything except the cluster membership. */

@@ -18,7 +18,7 @@ test("a snapshot from release 0.1.0 keeps its status and can be restored", async
   const path = join(folder, "released.snap");
   writeFileSync(path, gunzipSync(readFileSync("test/etcd/backup/released.snap.gz")));
   const { stdout } = await etcdctl("", ["snapshot", "status", path, "-w", "json"]);
-  assert.deepEqual(JSON.parse(stdout), { hash: 2913785248, revision: 13, totalKey: 7, totalSize: 32768 });
+  assert.deepEqual(JSON.parse(stdout), { hash: 2913785248, revision: 13, totalKey: 7, totalSize: 32768, version: "" });
   const [clientPort = 0] = await freePorts(context, 1);
   const server = new ServerProcess(context, { clientPort });
   const flags = new Map([["data-dir", [server.dataDirectory]]]);

@@ -6,7 +6,7 @@
  * etcd's own tests of etcdctl, `tests/common` and `TestCtlV3*` in `tests/e2e`, can also run etcdctl-ts. In etcd's tests
  * folder, with etcd, etcdutl and a link named etcdctl to etcdctl-ts in BIN:
  *
- *   ETCDCTL_COMPAT=3.7 go test -tags e2e ./common -run '^TestKVPut$' -bin-dir "$BIN"
+ *   go test -tags e2e ./common -run '^TestKVPut$' -bin-dir "$BIN"
  */
 import assert from "node:assert/strict";
 import { parseArgs } from "node:util";

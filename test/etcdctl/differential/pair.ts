@@ -1,6 +1,6 @@
 /**
- * Runs the same command lines with Go's etcdctl and with `etcdctl-ts --compat=3.7`, each against its own Go etcd, and
- * compares the exit codes and outputs. The two servers have the same IDs and see the same requests, so they stay equal.
+ * Runs the same command lines with Go's etcdctl and with etcdctl-ts, each against its own Go etcd, and compares the
+ * exit codes and outputs. The two servers have the same IDs and see the same requests, so they stay equal.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -146,7 +146,7 @@ async function runOurs(
   variables: Readonly<Record<string, string>>,
   step: Step,
 ): Promise<Result> {
-  const running = start(args, { ETCDCTL_COMPAT: "3.7", ...variables });
+  const running = start(args, variables);
   running.stdin.write(step.stdin ?? "");
   if (!step.keepsInput) running.stdin.end();
   return { ...(await running.result), stdout: textOf(running.stdout()) };

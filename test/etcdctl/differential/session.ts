@@ -50,6 +50,7 @@ export const SESSION: Readonly<Record<string, readonly (Step | string)[]>> = {
     { line: `watch --rev 3 ${SHOW}`, environment: { ETCDCTL_WATCH_KEY: "a", ETCDCTL_WATCH_RANGE_END: "b" } },
     { line: "watch a", environment: { ETCDCTL_WATCH_KEY: "a" } },
     "watch a --",
+    { line: "watch --rev 3 -- a", compare: "exit" },
     { line: "watch -i", stdin: `\nbogus\nwatch\nwatch b --rev 1 ${SHOW}\n`, keepsInput: true },
     "watch -i",
     "compact 3 -w json",

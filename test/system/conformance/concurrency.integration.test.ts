@@ -43,7 +43,7 @@ for (const kind of ["etcd-ts", ...nightlyCases("etcd")] as const satisfies reado
     const interrupted = new Promise<void>((resolve) => {
       interrupt = resolve;
     });
-    const waiting = etcdctl(endpoint, ["lock", "l"], "", {}, undefined, interrupted);
+    const waiting = etcdctl(endpoint, ["lock", "l"], "", {}, interrupted);
     const next = etcdctl(endpoint, ["lock", "l", "echo", "mine"]);
     await eventually(async () => (await queueLength(client, "l")) === 3, "both waiters are queued");
     interrupt();
@@ -66,7 +66,7 @@ for (const kind of ["etcd-ts", ...nightlyCases("etcd")] as const satisfies reado
     const interrupted = new Promise<void>((resolve) => {
       interrupt = resolve;
     });
-    const first = etcdctl(endpoint, ["elect", "e", "one"], "", {}, undefined, interrupted);
+    const first = etcdctl(endpoint, ["elect", "e", "one"], "", {}, interrupted);
     await eventually(async () => seen.includes("one"), "the first candidate leads");
     const { id: lease } = await client.lease.grant({ ttl: 600 });
     const second = client.elections.campaign(bytes("e"), lease, bytes("two"));

@@ -66,10 +66,11 @@ for (const { client, missing } of CLIENTS)
       };
       const full = run(FILL);
       assert.match(full.stderr, /etcdserver: mvcc: database space exceeded/);
-      assert.match(full.stdout, /^(OK\n)+memberID:\d+ alarm:NOSPACE \n$/);
+      // etcdctl 3.4 ends an alarm with a space, and does not say how long `defrag` took.
+      assert.match(full.stdout, /^(OK\n)+memberID:\d+ alarm:NOSPACE ?\n$/);
       assert.match(
         run(RECIPE).stdout,
-        /^compacted revision \d+\nFinished defragmenting etcd member\[.*\]\nmemberID:\d+ alarm:NOSPACE \nOK\nOK\n$/,
+        /^compacted revision \d+\nFinished defragmenting etcd member\[.*\](\. took \S+)?\nmemberID:\d+ alarm:NOSPACE ?\nOK\nOK\n$/,
       );
     });
   }

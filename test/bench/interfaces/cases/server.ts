@@ -158,7 +158,7 @@ export const SERVER_CASES: readonly Case[] = [
       place.after(() => cluster.stop());
       const flags = ["--endpoints", cluster.endpoints.join()];
       const status = execFileSync(process.execPath, [ETCDCTL, ...flags, "endpoint", "status"], { encoding: "utf8" });
-      const [, follower] = /^[^,]+, (\w+), [^,]+, [^,]+, false/m.exec(status) ?? assert.fail(status);
+      const [, follower] = /^[^,]+, (\w+), (?:[^,]*, ){6}false/m.exec(status) ?? assert.fail(status);
       return { args: [...flags, follower], proof: /Leadership transferred/ };
     },
   },
