@@ -208,9 +208,6 @@ export const TABLE: Readonly<Record<string, FlagRow>> = {
   "peer-skip-client-san-verification": switched(
     supported("BOOL", "accept a peer whose certificate does not match its IP address (default: false)"),
   ),
-  "peer-enforce-client-san-verification": switched(
-    ignored("peers' addresses are checked unless --peer-skip-client-san-verification is set", "true"),
-  ),
   cors: supported("ORIGIN,...", "origins allowed by CORS (default: *)"),
   "host-whitelist": supported("HOST,...", "Host header values accepted over plain HTTP (default: *)"),
   "auth-token": supported(
@@ -355,7 +352,6 @@ export const SECTIONS: ReadonlyMap<string, ReadonlyMap<string, string>> = new Ma
       ["allowed-cn", "peer-cert-allowed-cn"],
       ["allowed-hostname", "peer-cert-allowed-hostname"],
       ["skip-client-san-verification", "peer-skip-client-san-verification"],
-      ["enforce-client-san-verification", "peer-enforce-client-san-verification"],
     ]),
   ],
   [

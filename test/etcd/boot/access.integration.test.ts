@@ -254,14 +254,12 @@ test("an allowed common name is also required of a dialled peer, which is sent n
 
 test("a peer whose certificate names another address is rejected, unless the check is skipped", async (context) => {
   const elsewhere = issue("elsewhere", { by: ca, hosts: ["127.0.0.2"] });
-  for (const flags of [[], ["--peer-enforce-client-san-verification"]]) {
-    const strict = await start(context, "peer", {}, ...flags);
-    assert.deepEqual([await strict.admits(good), await strict.admits(elsewhere)], [true, false]);
-    assert.equal(
-      strict.logged(/rejected connection on peer endpoint.*does not match any of the certificate's IP addresses/),
-      1,
-    );
-  }
+  const strict = await start(context, "peer");
+  assert.deepEqual([await strict.admits(good), await strict.admits(elsewhere)], [true, false]);
+  assert.equal(
+    strict.logged(/rejected connection on peer endpoint.*does not match any of the certificate's IP addresses/),
+    1,
+  );
   for (const flag of ["--peer-skip-client-san-verification", "--experimental-peer-skip-client-san-verification"])
     assert.equal(await (await start(context, "peer", {}, flag)).admits(elsewhere), true, flag);
   assert.equal(await (await start(context, "client")).admits(elsewhere), true);

@@ -129,6 +129,8 @@ test("an invalid flag gets a one-line error with its name and the fix", () => {
   const refused: readonly (readonly [readonly string[], RegExp])[] = [
     [["--nmae=a"], /unknown flag --nmae: did you mean --name\?/],
     [["--nonsense", "--version"], /unknown flag --nonsense: --help lists the flags/],
+    // The message must not suggest the flag that skips this check.
+    [["--peer-enforce-client-san-verification"], /unknown flag --peer-enforce-.*: --help lists the flags/],
     [["serve"], /unexpected argument "serve"/],
     [["--name"], /--name needs a value/],
     [["--name=a,b"], /--name/],
