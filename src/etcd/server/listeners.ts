@@ -22,16 +22,9 @@ export async function listenAll(
 ): Promise<readonly StreamListener[]> {
   const sharesPort = (one: Url, other: Url): boolean =>
     one.host === other.host && one.port === other.port && one.port !== 0 && one.secure !== other.secure;
-  // If both wildcards name one port, the listener on "::" serves them both, and a second one could not bind.
-  const isCovered = ({ host, port, secure }: Url): boolean =>
-    host === ANY_IPV4 &&
-    port !== 0 &&
-    urls.some((one) => one.host === ANY_IPV6 && one.port === port && one.secure === secure);
-  const ports = urls.filter((url) => !isCovered(url) && (url.secure || !urls.some((other) => sharesPort(url, other))));
-  // An IPv6 address that has a URL of its own must be bound before a wildcard can take it.
-  const ordered = ports.toSorted((one, other) => Number(isWildcard(one)) - Number(isWildcard(other)));
+  const ports = urls.filter((url) => url.secure || !urls.some((other) => sharesPort(url, other)));
   const listeners: StreamListener[] = [];
-  for (const url of ordered) {
+  for (const url of ports) {
     const { text, path, port, secure } = url;
     const alsoPlain = urls.some((other) => sharesPort(url, other));
     const address = { ...(path !== undefined && { path }), port, secure, alsoPlain };
@@ -52,22 +45,18 @@ function isWildcard({ host, path }: Url): boolean {
   return path === undefined && (host === ANY_IPV4 || host === ANY_IPV6);
 }
 
-/**
- * As in Go, both wildcards stand for every address of IPv4 and IPv6, or of IPv4 alone on a host without IPv6. Unlike in
- * Go, 0.0.0.0 also settles for IPv4 if the port is in use on an IPv6 address, because that has worked up to 0.7.0.
- */
+/** As in Go, either wildcard stands for every IPv4 and IPv6 address, or for every IPv4 one on a host without IPv6. */
 async function listenEverywhere(
-  { text, host }: Url,
+  { text }: Url,
   listenAt: (host: string) => Promise<StreamListener>,
   trace: Trace,
 ): Promise<StreamListener> {
   try {
     return await listenAt(ANY_IPV6);
   } catch (error) {
-    const isInUse = codeOf(error) === "EADDRINUSE";
-    if (isInUse && host === ANY_IPV6) throw error;
+    if (codeOf(error) === "EADDRINUSE") throw error;
     const listener = await listenAt(ANY_IPV4);
-    trace[isInUse ? "warn" : "info"]("listening on IPv4 only", { address: text, "ipv6-error": causeOf(error) });
+    trace.info("listening on IPv4 only", { address: text, "ipv6-error": causeOf(error) });
     return listener;
   }
 }

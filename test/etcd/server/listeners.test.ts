@@ -9,6 +9,8 @@ async function bind(urls: string, errors: Record<string, string> = {}) {
   const seen: string[] = [];
   const listen = async ({ host }) => {
     if (host in errors) throw Object.assign(new Error(errors[host]), { code: errors[host] });
+    if (seen.includes("::") || (host === "::" && seen.length > 0))
+      throw Object.assign(new Error("the wildcard overlaps another address"), { code: "EADDRINUSE" });
     seen.push(host);
   };
   const trace = { info: () => seen.push("info"), warn: () => seen.push("warn") };
@@ -21,13 +23,13 @@ test("both wildcards listen on both families, or on IPv4 if the host has no IPv6
     assert.deepEqual(await bind(url), ["::"]);
     assert.deepEqual(await bind(url, { "::": "EAFNOSUPPORT" }), ["0.0.0.0", "info"]);
   }
-  assert.deepEqual(await bind("http://0.0.0.0:2379,http://[::]:2379"), ["::"]);
   assert.deepEqual(await bind("http://localhost:2379,http://[::1]:2379"), ["127.0.0.1", "::1"]);
 });
 
-test("0.0.0.0 leaves a port to whatever has it on an IPv6 address, but no wildcard hides a port in use", async () => {
-  const inUse = { "::": "EADDRINUSE" };
-  assert.deepEqual(await bind("http://0.0.0.0:2379,http://[::1]:2379", inUse), ["::1", "0.0.0.0", "warn"]);
-  await assert.rejects(bind("http://[::]:2379", inUse), /the port is in use/);
-  await assert.rejects(bind("http://0.0.0.0:2379", { ...inUse, "0.0.0.0": "EADDRINUSE" }), /the port is in use/);
+test("as in Go etcd, a wildcard fails if its port is in use on any address, also by another of the URLs", async () => {
+  for (const url of ["http://0.0.0.0:2379", "http://[::]:2379"])
+    await assert.rejects(bind(url, { "::": "EADDRINUSE" }), /the port is in use/);
+  for (const other of ["http://[::1]:2379", "http://[::]:2379"])
+    await assert.rejects(bind(`http://0.0.0.0:2379,${other}`), /the port is in use/);
+  await assert.rejects(bind("http://0.0.0.0:2379", { "::": "EAFNOSUPPORT", "0.0.0.0": "EADDRINUSE" }), /in use/);
 });
