@@ -60,10 +60,14 @@ test("with every method, the public key alone verifies a token until it expires"
     assert.ok(hasValidSignature(publicOnly, `${header}.${payload}`, signature), "node:crypto agrees with jose");
     const forged = Buffer.from(JSON.stringify({ username: "root", revision: 9 })).toString("base64url");
     const none = Buffer.from('{"alg":"none"}').toString("base64url");
-    const malformed = [`${header}.${payload}`, `${token}.`, "", "..", "x.y.z"];
-    // jose rejects a signature that ends in "!" as malformed, so that forgery tests the `node:crypto` fallback
-    // verifier.
-    const forgeries = [`${header}.${forged}.${signature}`, `${header}.${forged}.${signature}!`, `${none}.${payload}.`];
+    const malformed = [`${header}.${payload}`, `${token}.`, `${token}=`, `${token}==`, `${token}!`, "", "..", "x.y.z"];
+    // With `crit`, the signature is checked by `node:crypto` instead of jose.
+    const critical = Buffer.from(JSON.stringify({ alg: method, crit: ["x"] })).toString("base64url");
+    const forgeries = [
+      `${header}.${forged}.${signature}`,
+      `${critical}.${payload}.${signature}`,
+      `${none}.${payload}.`,
+    ];
     for (const bad of [...malformed, ...forgeries])
       assert.equal(await identify(verifier, bad), null, `${method}: ${bad}`);
     nowMs += 60_000;
@@ -98,7 +102,7 @@ test("PKCS#1 and SEC1 keys work", async () => {
   }
 });
 
-test("tokens that released versions accept still work, and only with the right key and method", async () => {
+test("tokens that Go etcd accepts work, and only with the right key and method", async () => {
   const tokens = tokensOf("HS256", { privateKey: SECRET });
   const otherKey = tokensOf("HS256", { privateKey: Buffer.from("t") });
   const critical = { alg: "HS256", crit: ["x"], x: 1 };
@@ -106,7 +110,7 @@ test("tokens that released versions accept still work, and only with the right k
     "no exp": hmacToken(CLAIMS),
     "iat is no number": hmacToken({ ...CLAIMS, iat: "today" }),
     "unknown critical header": hmacToken(CLAIMS, critical),
-    base64: hmacToken({ ...CLAIMS, note: "???>>>" }, { alg: "HS256" }, "base64"),
+    "malformed critical header": hmacToken(CLAIMS, { alg: "HS256", crit: 1 }),
   })) {
     assert.deepEqual(await identify(tokens, token), CALLER, name);
     assert.equal(await identify(otherKey, token), null, name);
@@ -114,6 +118,8 @@ test("tokens that released versions accept still work, and only with the right k
   for (const bad of [
     hmacToken(CLAIMS, { alg: "HS384" }),
     hmacToken(CLAIMS, { ...critical, alg: "none" }),
+    hmacToken({ ...CLAIMS, note: "???>>>" }, { alg: "HS256" }, "base64"),
+    hmacToken({ ...CLAIMS, note: "???>>>" }, critical, "base64"),
     hmacToken(null),
     hmacToken({ ...CLAIMS, exp: "never" }),
     hmacToken({ ...CLAIMS, revision: -1 }),

@@ -1,8 +1,6 @@
 /**
- * Signatures by `node:crypto`, for the cases that jose rejects and that must keep working:
- * - RSA keys shorter than 2048 bits, which Go etcd accepts. jose has no option to allow them.
- * - Tokens with an unknown `crit` header, which Go etcd ignores, or in base64 instead of base64url. Released versions
- *   of this server accept both.
+ * Signatures by `node:crypto`, for what Go etcd accepts and jose rejects: RSA keys shorter than 2048 bits, and tokens
+ * with an unknown `crit` header.
  */
 import { constants, createHmac, type KeyObject, sign, timingSafeEqual, verify } from "node:crypto";
 import type { JwtKeys, JwtMethod } from "./keys.ts";
@@ -19,7 +17,7 @@ export function signWithShortRsaKey(method: JwtMethod, key: KeyObject, header: o
   return `${input}.${signature.toString("base64url")}`;
 }
 
-/** Whether `signature` (base64 or base64url) signs `input` with the configured key and method. */
+/** Whether `signature` (base64url) signs `input` with the configured key and method. */
 export function hasValidSignature({ method, verifyingKey: key }: JwtKeys, input: string, signature: string): boolean {
   const actual = Buffer.from(signature, "base64url");
   if (key.type === "secret") {

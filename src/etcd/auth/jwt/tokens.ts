@@ -37,8 +37,8 @@ const PENDING_TOKENS_MAX = 4_096;
  */
 const CONCURRENT_VERIFICATIONS_MAX = 8;
 const TOKEN_MAX_CHARACTERS = 8_192;
-/** jose's error codes for a token that it rejects because of its form, whatever its signature. */
-const FORMAT_ERRORS: ReadonlySet<unknown> = new Set(["ERR_JWS_INVALID", "ERR_JOSE_NOT_SUPPORTED"]);
+/** A header, a payload and a signature in base64url without padding, which is the only encoding that Go etcd reads. */
+const TOKEN = /^([\w-]+)\.([\w-]+)\.([\w-]+)$/;
 
 export class JwtTokens implements Tokens {
   readonly #options: JwtOptions;
@@ -115,20 +115,15 @@ export class JwtTokens implements Tokens {
 
   async #verifiedClaims(token: string): Promise<Claims | null> {
     const { method, verifyingKey } = this.#keys;
-    const [header, payload = "", signature, extra] = token.split(".");
-    if (!isShortRsaKey(verifyingKey)) {
-      const { compactVerify } = await this.#jose;
-      try {
-        await compactVerify(token, verifyingKey, { algorithms: [method] });
-        return claimsOf(payload);
-      } catch (error) {
-        if (!FORMAT_ERRORS.has((error as { readonly code?: unknown }).code)) return null;
-      }
-    }
-    if (header === undefined || signature === undefined || extra !== undefined) return null;
-    const isValid =
-      decode(header)["alg"] === method && hasValidSignature(this.#keys, `${header}.${payload}`, signature);
-    return isValid ? claimsOf(payload) : null;
+    const [, header, payload = "", signature = ""] = TOKEN.exec(token) ?? [];
+    if (header === undefined) return null;
+    const { alg, crit } = decode(header);
+    if (alg !== method) return null;
+    if (isShortRsaKey(verifyingKey) || crit !== undefined)
+      return hasValidSignature(this.#keys, `${header}.${payload}`, signature) ? claimsOf(payload) : null;
+    const { compactVerify } = await this.#jose;
+    await compactVerify(token, verifyingKey, { algorithms: [method] });
+    return claimsOf(payload);
   }
 }
 
