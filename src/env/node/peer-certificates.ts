@@ -1,5 +1,5 @@
 /** The checks on the other end's certificate that follow chain verification: revocation, and the allowed names. */
-import { X509Certificate } from "node:crypto";
+import type { X509Certificate } from "node:crypto";
 import type tls from "node:tls";
 import { altNamesOf, coversHost } from "./certificate-names.ts";
 
@@ -17,19 +17,9 @@ export interface PeerRules {
   readonly revoked?: () => ReadonlySet<string>;
 }
 
-/**
- * Whether the rules read a certificate's issuers. Node decodes the verified chain a second time to supply them, which
- * takes over a tenth of a handshake's CPU time.
- */
-export function needsIssuers(rules: PeerRules): boolean {
-  return rules.revoked !== undefined;
-}
-
-/**
- * Why a `certificate` that OpenSSL has verified against `anchors` is rejected; null when it is accepted. It comes with
- * its issuers if `needsIssuers` says so.
- */
+/** Why the `certificate` of `socket`, which OpenSSL has verified against `anchors`, is rejected; null if it is not. */
 export function whyRejected(
+  socket: tls.TLSSocket,
   certificate: tls.PeerCertificate,
   anchors: readonly X509Certificate[],
   { allowedNames = [], allowedHosts = [], revoked }: PeerRules,
@@ -37,8 +27,7 @@ export function whyRejected(
   try {
     if (revoked !== undefined) {
       const list = revoked();
-      const serials = serialsOf(certificate as tls.DetailedPeerCertificate, anchors);
-      const serial = serials.find((candidate) => list.has(candidate));
+      const serial = serialsOf(socket, anchors).find((candidate) => list.has(candidate));
       if (serial !== undefined) return `the certificate with the serial number ${serial} was revoked`;
     }
     if (allowedNames.length === 0 && allowedHosts.length === 0) return null;
@@ -65,22 +54,18 @@ export function handshakeError(error: Error, socket: tls.TLSSocket): Error {
 }
 
 /**
- * The serial numbers on a signed path from the certificate to the trust anchors. Node links issuers by name alone, so a
- * decoy could hide a revoked intermediate CA: each link's signature is verified here. Throws when the path is broken.
- * (`getPeerX509Certificate` would give the presented chain as Go checks it, but leaks it on Node 20.)
+ * The serial numbers of every certificate that the other end has presented, as Go checks them, and of the trust anchors
+ * above those. Throws if there is no such anchor, because a part of the verified chain would then go unchecked.
  */
-function serialsOf(certificate: tls.DetailedPeerCertificate, anchors: readonly X509Certificate[]): readonly string[] {
-  const links = new Set<tls.DetailedPeerCertificate>();
-  for (let link = certificate; link !== undefined && !links.has(link); link = link.issuerCertificate) links.add(link);
-  const chain = [...links].map(({ raw }) => new X509Certificate(raw));
-  for (const [index, link] of chain.entries()) {
-    const isIssuer = (issuer: X509Certificate): boolean => link.checkIssued(issuer) && link.verify(issuer.publicKey);
-    const reached = anchors.filter((anchor) => anchor.raw.equals(link.raw) || isIssuer(anchor));
-    if (reached.length > 0) return [...chain, ...reached].map(({ serialNumber }) => normalizeSerial(serialNumber));
-    const next = chain[index + 1];
-    if (next === undefined || !isIssuer(next)) break;
-  }
-  throw new Error("the presented chain has a CA that is not its issuer, so revocation cannot be checked");
+function serialsOf(socket: tls.TLSSocket, anchors: readonly X509Certificate[]): readonly string[] {
+  const chain = new Set<X509Certificate>();
+  for (let link = socket.getPeerX509Certificate(); link !== undefined; link = link.issuerCertificate) chain.add(link);
+  for (const link of chain)
+    for (const anchor of anchors)
+      if (anchor.raw.equals(link.raw) || (link.checkIssued(anchor) && link.verify(anchor.publicKey))) chain.add(anchor);
+  if (!anchors.some((anchor) => chain.has(anchor)))
+    throw new Error("the presented chain reaches no trusted CA, so revocation cannot be checked");
+  return [...chain].map(({ serialNumber }) => normalizeSerial(serialNumber));
 }
 
 /** A serial number in lower-case hex without leading zeros. */

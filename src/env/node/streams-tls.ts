@@ -7,7 +7,7 @@ import { assert } from "../../base/assert.ts";
 import { authority } from "../../base/authority.ts";
 import type { ByteStream, StreamAddress, StreamListener, StreamNetwork } from "../streams.ts";
 import { dial } from "./dial.ts";
-import { commonNameOf, handshakeError, needsIssuers, type PeerRules, whyRejected } from "./peer-certificates.ts";
+import { commonNameOf, handshakeError, type PeerRules, whyRejected } from "./peer-certificates.ts";
 import { readKeyPair, readPemFile, trustOnly } from "./pem.ts";
 import { PendingHandshakes } from "./pending-handshakes.ts";
 import {
@@ -79,7 +79,7 @@ export interface TlsNetwork extends StreamNetwork {
 }
 
 /** Why a verified certificate is rejected; null when it is accepted. */
-type Check = (certificate: tls.PeerCertificate) => string | null;
+type Check = (socket: tls.TLSSocket, certificate: tls.PeerCertificate) => string | null;
 
 interface Listening extends TlsOptions {
   /** Installs the current secrets in the server. */
@@ -87,7 +87,13 @@ interface Listening extends TlsOptions {
   readonly check: Check;
 }
 
-const DIALLING = { ALPNProtocols: ["h2"], highWaterMark: HIGH_WATER_MARK_BYTES };
+const DIALLING = {
+  ALPNProtocols: ["h2"],
+  highWaterMark: HIGH_WATER_MARK_BYTES,
+  noDelay: true,
+  keepAlive: true,
+  keepAliveInitialDelay: KEEP_ALIVE_MS,
+};
 
 /** The first byte of a TLS connection (RFC 8446, section 5.1). No text protocol starts with it. */
 const HANDSHAKE_RECORD = 22;
@@ -108,14 +114,14 @@ export function tlsStreams(options: TlsOptions): TlsNetwork {
     context = tls.createSecureContext(contextOptions(options, secrets));
     if (options.revoked && secrets.ca) anchors = trustOnly(secrets.ca).ca.map((pem) => new X509Certificate(pem));
   });
-  const check: Check = (certificate) => {
+  const check: Check = (socket, certificate) => {
     renew();
-    return whyRejected(certificate, anchors, options);
+    return whyRejected(socket, certificate, anchors, options);
   };
   const open = (address: StreamAddress): tls.TLSSocket => {
     // SNI must not be an IP address. The certificate is still verified against it.
     const announced = net.isIP(address.host) === 0 ? address.host : "";
-    const socket = tls.connect({
+    const socket: tls.TLSSocket = tls.connect({
       ...socketAddress(address),
       secureContext: context,
       servername: options.serverName ?? announced,
@@ -124,7 +130,7 @@ export function tlsStreams(options: TlsOptions): TlsNetwork {
         // Without SNI, Node would verify the IP address that a name was resolved to.
         const mismatch = tls.checkServerIdentity(options.serverName || announced || dialled, certificate);
         if (mismatch !== undefined || options.verifyServer === false) return mismatch;
-        const reason = check(certificate);
+        const reason = check(socket, certificate);
         if (reason === null) return undefined;
         const error = new Error(reason);
         options.serverRejected?.(authority(address.host, address.port), error);
@@ -132,8 +138,8 @@ export function tlsStreams(options: TlsOptions): TlsNetwork {
       },
       ...DIALLING,
     });
-    if (!needsIssuers(options)) omitIssuers(socket);
-    configureDialled(socket, options.handshakeTimeoutMs ?? HANDSHAKE_TIMEOUT_MS);
+    omitIssuers(socket);
+    limitHandshake(socket, options.handshakeTimeoutMs ?? HANDSHAKE_TIMEOUT_MS);
     return socket;
   };
   return {
@@ -185,9 +191,9 @@ function setContext(server: tls.Server, options: TlsOptions, secrets: TlsSecrets
     secureOptions: options.requireClientCert ? constants.SSL_OP_NO_TICKET : 0,
   };
   server.setSecureContext(context);
-  // Set Node's private `_sharedCreds`, because `setSecureContext` drops `allowPartialTrustChain` (Node 20 to 26) and a
-  // server has no public way to take a ready context. If Node removes the field, the context set above still applies,
-  // which is stricter: it needs the root CA.
+  // Set Node's private `_sharedCreds`, because `setSecureContext` drops `allowPartialTrustChain`, and a server has no
+  // public way to take a ready context. If Node removes the field, the context set above still applies, which is
+  // stricter: it needs the root CA.
   Object.assign(server, { _sharedCreds: tls.createSecureContext(context) });
 }
 
@@ -307,9 +313,9 @@ async function authenticate(
   options: Listening,
 ): Promise<readonly [reason: string | null, commonName?: string | undefined]> {
   if (!options.requireClientCert) return [null];
-  const certificate = socket.getPeerCertificate(needsIssuers(options));
+  const certificate = socket.getPeerCertificate();
   if (certificate?.raw === undefined) return ["the client presented no certificate"];
-  const reason = options.check(certificate);
+  const reason = options.check(socket, certificate);
   // As in etcd, a certificate without a common name still authenticates, with an empty user name.
   const commonName = commonNameOf(certificate) ?? "";
   const { checkAddress, handshakeTimeoutMs = HANDSHAKE_TIMEOUT_MS } = options;
@@ -340,16 +346,17 @@ function peekFirstByte(socket: net.Socket, timeoutMs: number, onByte: (first: nu
   });
 }
 
-/** Node asks a dialled socket for the whole chain to pass to `checkServerIdentity`, and has no option against that. */
+/**
+ * Keeps Node from decoding the server's whole chain for `checkServerIdentity`, which takes over a tenth of a
+ * handshake's CPU time. Node has no option for that.
+ */
 function omitIssuers(socket: tls.TLSSocket): void {
   Object.assign(socket, { getPeerCertificate: socket.getPeerCertificate.bind(socket, false) });
 }
 
-/** Sets the TCP options that `tls.connect` does not take, and a handshake timeout, which Node has only for servers. */
-function configureDialled(socket: tls.TLSSocket, timeoutMs: number): void {
+/** Gives a dialled socket a handshake timeout, which Node has only for servers. */
+function limitHandshake(socket: tls.TLSSocket, timeoutMs: number): void {
   socket.once("connect", () => {
-    socket.setNoDelay(true);
-    socket.setKeepAlive(true, KEEP_ALIVE_MS);
     const timer = setTimeout(() => socket.destroy(new Error("the TLS handshake timed out")), timeoutMs);
     socket.once("secureConnect", () => clearTimeout(timer));
     socket.once("close", () => clearTimeout(timer));

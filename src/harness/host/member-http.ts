@@ -81,7 +81,7 @@ export function keepAliveAgent(tls: TlsOptions | undefined): HttpAgent {
   });
   const connect = agent.createConnection.bind(agent);
   agent.createConnection = (options, done) => {
-    // The options stay unchanged, because Node 24 files a kept connection under them, and no request would find it.
+    // The agent looks up its kept connections by `options`, so a change to that object would prevent their reuse.
     const secured = { ...options, secureContext: currentContext() };
     return connect(secured, done);
   };

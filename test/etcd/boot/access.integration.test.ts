@@ -202,7 +202,18 @@ test("a decoy certificate with the name of a revoked intermediate CA does not hi
   const decoy = issue("sibling", { keyId: sibling.keyId, expiresMs: Date.now() - 60_000 });
   for (const pair of [chained(leaf, sibling), chained(leaf, decoy, sibling)])
     assert.deepEqual([await member.admits(pair), await member.dials(pair)], [false, false]);
-  assert.equal(member.logged(/rejected connection.*revocation cannot be checked/), 1);
+  assert.notEqual(member.logged(/rejected connection.*was revoked/), 0);
+});
+
+test("a revoked CA of the bundle rejects the certificates below it, although they do not present it", async (context) => {
+  const below = issue("below", { by: sibling, isCa: true });
+  const leaf = issue("leaf", { by: below, hosts: HERE });
+  const member = await start(context, "peer", { ca: root.cert + sibling.cert + below.cert, crl: revocationList(root) });
+  assert.deepEqual([await member.admits(leaf), await member.dials(leaf)], [true, true]);
+  for (const revoked of [below, sibling]) {
+    member.write({ crl: revocationList(root, revoked) });
+    assert.deepEqual([await member.admits(leaf), await member.dials(leaf)], [false, false]);
+  }
 });
 
 test("session resumption does not admit a certificate that has since expired or been revoked", async (context) => {
