@@ -9,7 +9,6 @@
  * A run of whole tiers leaves the elapsed time and the CPU time of each file in .build/test-times/.
  * Exits with 1 if a test fails or a file exceeds its deadline, and with 64 if an argument selects no test.
  */
-import { setMaxListeners } from "node:events";
 import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { basename } from "node:path";
@@ -53,8 +52,8 @@ const POOLS: readonly Pool[] = [
 ];
 
 /**
- * Tiers that download nothing, and so run without NODE_EXTRA_CA_CERTS. With it, every Node process parses all root
- * certificates when it starts, which takes longer than the rest of Node's start.
+ * Tiers that download nothing, and so run without NODE_EXTRA_CA_CERTS. With it, every Node process that loads
+ * `node:tls` parses all root certificates, which takes about 25 ms of CPU time.
  */
 const OFFLINE: readonly Tier[] = ["unit", "smoke", "thorough", "integration"];
 
@@ -167,7 +166,6 @@ const batches = TIERS.map(batchOf).filter(({ files }) => files.length > 0);
 const fileCount = batches.flatMap(({ files }) => files).length;
 const summary = new Summary(fileCount, selected.length === 1 || options.includes("--verbose"));
 const interruption = new AbortController();
-setMaxListeners(0, interruption.signal);
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => interruption.abort());
 
 const progress = setInterval(() => summary.printProgress(), PROGRESS_MS);

@@ -30,7 +30,7 @@ const listeners = new WeakMap<Signal, { readonly actions: Set<() => void>; reado
 
 /**
  * Runs `action` when `signal` aborts, unless the returned function was called. All actions share one listener, because
- * Node warns about a leak at eleven, and applications pass one signal to many calls.
+ * adding a listener searches all of the others, and applications pass one signal to many calls.
  */
 export function onAbort(signal: Signal, action: () => void): () => void {
   let listener = listeners.get(signal);

@@ -1,9 +1,8 @@
 /** Publishes a command's result wherever the options ask: terminal or JSON, files, GitHub and the browser. */
 
-import { accessSync, appendFileSync, constants } from "node:fs";
+import { accessSync, appendFileSync, constants, mkdirSync } from "node:fs";
 import { dirname } from "node:path";
 import { parseArgs } from "node:util";
-import { makeDirectories } from "../../env/node/directories.ts";
 import { factsOfError } from "../../harness/model/exit.ts";
 import {
   classified,
@@ -231,7 +230,7 @@ function withCommand({ outcome, command }: ResultDocument): Outcome {
 
 function write(file: string, text: string, how: (file: string, text: string) => void = writeOutput): CommandError[] {
   try {
-    makeDirectories(dirname(file));
+    mkdirSync(dirname(file), { recursive: true });
     how(file, text);
     return [];
   } catch (error) {

@@ -1,9 +1,8 @@
 /** The real `Disk`. */
-import { constants, write } from "node:fs";
+import { constants, mkdirSync, write } from "node:fs";
 import { type FileHandle, open, readdir, readFile, rename, rm, statfs } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import type { Disk, DiskFile } from "../disk.ts";
-import { makeDirectories } from "./directories.ts";
 
 /** A data directory is accessible to its owner only. */
 const DIRECTORY_MODE = 0o700;
@@ -49,7 +48,10 @@ export function nodeDisk(root: string): Disk {
 
 /** Creates a directory and syncs the parent of each new one. Otherwise a crash could lose it with all its contents. */
 export async function makeDurably(path: string): Promise<void> {
-  for (const made of makeDirectories(path, DIRECTORY_MODE)) await fsyncDirectory(dirname(resolve(made)));
+  const outermost = mkdirSync(path, { recursive: true, mode: DIRECTORY_MODE });
+  if (outermost === undefined) return;
+  for (let made = resolve(path); made.length >= resolve(outermost).length; made = dirname(made))
+    await fsyncDirectory(dirname(made));
 }
 
 async function fsyncDirectory(directory: string): Promise<void> {

@@ -15,11 +15,8 @@ export function queueBytesOf({ clientQueueMaxBytes }: Config): number {
   return clientQueueMaxBytes ?? defaultQueueBytes(process.constrainedMemory(), totalmem());
 }
 
-/**
- * `containerBytes` is the result of `process.constrainedMemory`. Without a limit, that is undefined, 0 or a huge
- * number, depending on the versions of Node and of cgroups.
- */
-export function defaultQueueBytes(containerBytes: number | undefined, hostBytes: number): number {
-  const isLimited = containerBytes !== undefined && containerBytes > 0 && containerBytes <= hostBytes;
+/** `containerBytes` is the result of `process.constrainedMemory`, which is 0 or a huge number if there is no limit. */
+export function defaultQueueBytes(containerBytes: number, hostBytes: number): number {
+  const isLimited = containerBytes > 0 && containerBytes <= hostBytes;
   return isLimited ? Math.floor(containerBytes * CONTAINER_SHARE) : WITHOUT_CONTAINER_BYTES;
 }

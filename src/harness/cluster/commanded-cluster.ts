@@ -1,8 +1,7 @@
 /** A running cluster that the user has confirmed as disposable, whose faults are the commands of its target file. */
-import { appendFileSync } from "node:fs";
+import { appendFileSync, mkdirSync } from "node:fs";
 import { dirname } from "node:path";
 import { nodeClock } from "../../env/node/clock.ts";
-import { makeDirectories } from "../../env/node/directories.ts";
 import { pollUntil } from "../../env/poll.ts";
 import { runCommand } from "../host/exec.ts";
 import { type ExternalFileTarget, memberNames, roleOf } from "../model/plan.ts";
@@ -209,7 +208,7 @@ class CommandedCluster extends ExternalCluster implements LaunchedCluster {
 
   #append(member: string, text: string): void {
     try {
-      makeDirectories(dirname(this.logFile(member)));
+      mkdirSync(dirname(this.logFile(member)), { recursive: true });
       appendFileSync(this.logFile(member), text);
     } catch {
       // A full disk must not keep a member from being started again.

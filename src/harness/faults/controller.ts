@@ -1,5 +1,4 @@
 /** Schedules the faults of each phase around that phase's load. */
-import { setMaxListeners } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "../../base/assert.ts";
 import { ElectionCauses } from "../model/election-cause.ts";
@@ -90,8 +89,6 @@ export class FaultController {
     const over = new AbortController();
     const triggersOver = new AbortController();
     const signals = { signal, over: over.signal, triggersOver: triggersOver.signal };
-    // Each fault of the phase waits on these.
-    setMaxListeners(0, ...Object.values(signals));
     const running = new Map<PlannedFault, Promise<FaultResult[]>>();
     for (const fault of planned.filter((fault) => !whole.includes(fault))) {
       const results = this.#runAll(fault, phase, signals).finally(() => running.delete(fault));

@@ -37,10 +37,7 @@ export function cpuLimits(read: ReadText = readText): CpuLimits {
   };
 }
 
-/**
- * How many cores this process can use, which may be fractional. Node's own answer ignores a quota or rounds it down,
- * depending on its version.
- */
+/** How many cores this process can use, which may be fractional. Node's own answer rounds a quota down. */
 export function usableCores(read: ReadText = readText): number {
   return cpuLimits(read).usableCores;
 }

@@ -1,9 +1,9 @@
 /** Describes the host for the report: CPU, platform, file system and sync latency. */
+
 import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { cpus } from "node:os";
 import { join } from "node:path";
-import { makeDirectories } from "../../env/node/directories.ts";
 import { qualifiersField } from "../model/qualifiers.ts";
 import type { MachineEnvironment } from "../model/samples.ts";
 import { usableCores } from "./cpu-limits.ts";
@@ -22,7 +22,7 @@ export type StorageEnvironment = Pick<MachineEnvironment, "filesystem" | "fsyncP
  * before the load.
  */
 export function inspectEnvironment(dataDir: string, measuresSyncs = true): MachineEnvironment {
-  makeDirectories(dataDir);
+  fs.mkdirSync(dataDir, { recursive: true });
   const filesystem = filesystemOf(fs.realpathSync(dataDir));
   return { ...inspectMachine(), ...storageEnvironment(filesystem, measuresSyncs ? measureSyncs(dataDir).p99Ns : null) };
 }

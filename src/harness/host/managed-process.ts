@@ -2,11 +2,10 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { closeSync, fstatSync, openSync, readSync } from "node:fs";
+import { closeSync, fstatSync, mkdirSync, openSync, readSync } from "node:fs";
 import { dirname } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { nodeClock } from "../../env/node/clock.ts";
-import { makeDirectories } from "../../env/node/directories.ts";
 import { pollUntil } from "../../env/poll.ts";
 import { EnvironmentError } from "../model/exit.ts";
 import { FAMILY_VARIABLE, familyOf, signalFamily } from "./family.ts";
@@ -101,7 +100,7 @@ export class ManagedProcess {
   /** Starts the process and registers it in the same tick. Throws `SpawnError` if the program cannot be started. */
   static start(options: ProcessOptions): ManagedProcess {
     const [program = "", ...args] = options.command;
-    makeDirectories(dirname(options.logFile));
+    mkdirSync(dirname(options.logFile), { recursive: true });
     const family = options.isContained === true ? randomUUID() : undefined;
     const env =
       family === undefined

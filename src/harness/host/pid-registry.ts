@@ -1,9 +1,8 @@
 /** Records a run's processes with the watchdog and on disk, so that they are cleaned up if the harness is killed. */
-import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { assert } from "../../base/assert.ts";
-import { makeDirectories } from "../../env/node/directories.ts";
 import { type OwnerProcess, thisProcess } from "./owner.ts";
 import { type ProcessIdentity, processStart } from "./pid.ts";
 import { ifKilled } from "./watchdog.ts";
@@ -41,7 +40,7 @@ export class ProcessRegistry {
   constructor(runDir: string, options: { readonly keepData: boolean }) {
     this.#runDir = runDir;
     this.#keepData = options.keepData;
-    makeDirectories(runDir);
+    mkdirSync(runDir, { recursive: true });
     this.#write();
   }
 

@@ -10,7 +10,7 @@ export class Pauses {
   constructor(clock: Clock, ended: AbortSignal) {
     this.#clock = clock;
     this.#ended = ended;
-    // One listener for all waits: Node warns about a signal with many listeners.
+    // All waits share one listener, because adding a listener to a signal searches all of its others.
     ended.addEventListener("abort", () => {
       for (const over of this.#open) over();
     });

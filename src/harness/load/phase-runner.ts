@@ -1,5 +1,4 @@
 /** Runs the phases of a load, whole or in slices, and records when each began and ended. */
-import { setMaxListeners } from "node:events";
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../env/clock.ts";
 import { pollUntil } from "../../env/poll.ts";
@@ -132,8 +131,6 @@ export class PhaseRunner {
 
   async #withWorkloads<Result>(phase: number, run: () => Promise<Result>): Promise<Result> {
     const ended = new AbortController();
-    // Each workload listens, and one with several API servers listens for each of them.
-    setMaxListeners(0, ended.signal);
     const workloads = this.#options.workloads.during(phase, ended.signal);
     try {
       return await run();

@@ -1,7 +1,6 @@
 /** Creates a uniquely named folder for each run. */
 import { existsSync, mkdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { makeDirectories } from "../../env/node/directories.ts";
 import { RunError } from "./error.ts";
 
 /** Throws `RunError` if `reportsDir` exists but is not a directory, so that the run fails before any slow setup. */
@@ -36,11 +35,12 @@ export function makeFolder(reportsDir: string, name: string): string {
     const folder = join(reportsDir, run);
     if (existsSync(folder)) continue;
     try {
-      makeDirectories(reportsDir);
+      mkdirSync(reportsDir, { recursive: true });
       mkdirSync(folder);
       return run;
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === "EEXIST") continue;
+      const { code, path } = error as NodeJS.ErrnoException;
+      if (code === "EEXIST" && path === folder) continue;
       throw new RunError(
         `cannot create ${folder}: ${(error as Error).message}; choose another folder with --out`,
         "environment",

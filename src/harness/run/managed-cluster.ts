@@ -1,9 +1,8 @@
 /** A plan's cluster without faultline's load or checks: for `faultline up` and the library's `launchCluster`. */
 
-import { existsSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { makeDirectories } from "../../env/node/directories.ts";
 import { ToxiproxyClient } from "../../toxiproxy/client.ts";
 import { initialMemberNames, type LaunchedCluster, type MemberExit } from "../cluster/cluster.ts";
 import { FaultController } from "../faults/controller.ts";
@@ -195,7 +194,7 @@ export class ManagedCluster implements Session {
 function moveLogs(folder: string, destination: string, { log }: ManagedClusterOptions): void {
   const logs = join(folder, RUN_FILES.logs);
   if (!existsSync(logs)) return;
-  makeDirectories(destination);
+  mkdirSync(destination, { recursive: true });
   for (const name of readdirSync(logs)) renameSync(join(logs, name), join(destination, name));
   log(`the logs are kept in ${destination}`);
 }

@@ -1,8 +1,7 @@
 /** Reads and appends to the suite history, from which baselines and the trend dashboard are computed. */
 
-import { appendFileSync, closeSync, fstatSync, openSync } from "node:fs";
+import { appendFileSync, closeSync, fstatSync, mkdirSync, openSync } from "node:fs";
 import { z } from "zod";
-import { makeDirectories } from "../../env/node/directories.ts";
 import { bytesAt, linesFromEnd } from "../../env/node/lines-from-end.ts";
 import { HEAP_BYTES } from "../history/limits.ts";
 import { formatCount } from "../model/format.ts";
@@ -227,7 +226,7 @@ export function skippedLinesText(unreadableLines: readonly number[]): string {
  * `readSuiteHistory` does.
  */
 export function appendSuiteRun(reportsDir: string, suiteRun: SuiteRun): void {
-  makeDirectories(reportsDir);
+  mkdirSync(reportsDir, { recursive: true });
   const file = openSync(requireConfined(reportsDir, SUITE_HISTORY_FILE), "a+");
   try {
     const { size } = fstatSync(file);

@@ -21,7 +21,6 @@ import {
 } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, isAbsolute, join } from "node:path";
-import { makeDirectories } from "../../env/node/directories.ts";
 import { type OwnerState, stateOf, thisProcess } from "../host/owner.ts";
 import { isSystemError } from "../model/exit.ts";
 import { TargetError } from "./target.ts";
@@ -88,7 +87,7 @@ function entryOf({ name }: CacheSection, inputs: readonly string[], environment:
 /** Creates a folder for the caller to remove. If this process is killed first, a later build removes it. */
 export function makeWorkFolder({ name }: CacheSection, environment: NodeJS.ProcessEnv): string {
   const parent = join(cacheRoot(environment), name);
-  makeDirectories(parent);
+  mkdirSync(parent, { recursive: true });
   const work = mkdtempSync(join(parent, WORK_PREFIX));
   mkdirSync(join(work, CLAIMS), { mode: 0o755 });
   claim(work);

@@ -1,7 +1,6 @@
 /** Builds releases of Go etcd from source into the user's cache. */
-import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { makeDirectories } from "../../env/node/directories.ts";
 import { type CommandOptions, runCommand } from "../host/exec.ts";
 import { withAttempts } from "./attempts.ts";
 import { cacheRoot } from "./cache.ts";
@@ -98,7 +97,7 @@ export async function buildEtcd(
 export async function buildGoProgram(program: GoProgram, folder: string, options: BuildOptions): Promise<void> {
   const { name, module, version, main } = program;
   const cache = join(folder, "..");
-  makeDirectories(cache);
+  mkdirSync(cache, { recursive: true });
   removeAbandoned(cache);
   const work = mkdtempSync(join(cache, `${BUILD_PREFIX}${version}-`));
   const command = { ...options, folder: work, timeoutMs: BUILD_TIMEOUT_MS };

@@ -1,5 +1,4 @@
 /** Runs the shards of a series side by side in the pods of one Job, and accounts for every one of them. */
-import { setMaxListeners } from "node:events";
 import type { Clock } from "../../env/clock.ts";
 import { EXIT, isSystemError } from "../model/exit.ts";
 import { decideOutcome, type Evidence, evidenceOf, type Outcome } from "../model/outcome.ts";
@@ -81,7 +80,6 @@ class FanOut {
     const { clock, startTimeoutMs } = this.#runtime;
     const abandon = new AbortController();
     const stop = AbortSignal.any([interruption.signal, abandon.signal, ...(enough === undefined ? [] : [enough])]);
-    setMaxListeners(count + 1, stop);
     const shared: ShardContext = {
       job,
       poller: new JobPoller(job, clock),

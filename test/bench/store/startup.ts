@@ -19,7 +19,7 @@ const ETCDCTL_TS = fileURLToPath(new URL("../../../src/etcdctl/main.js", import.
 /** The kernel reports CPU time in ticks of 10 ms, so only the sum of several starts is precise. */
 const STARTS_PER_ROUND = 3;
 const TICK_MS = 10;
-/** With this variable, Node parses all its CAs at every start, which would triple the baseline. */
+/** With this variable, a program that loads `node:tls` parses all CAs, which would count as part of its start. */
 const ENVIRONMENT = { NODE_EXTRA_CA_CERTS: "" };
 
 export async function measureStartup({ ours, theirs, rounds, log }: StartupOptions): Promise<readonly Measurement[]> {

@@ -10,8 +10,8 @@ export const HANDLES_SIGNAL = "SIGUSR2";
 export const FILE_SUITE = "§";
 
 /**
- * The name of an empty suite that is added to each file, and is selected along with any name pattern. Newer releases of
- * Node drop a suite in which nothing matches, and do not wait for its file to load.
+ * The name of an empty suite that is added to each file, and is selected along with any name pattern. Node drops a
+ * suite in which nothing matches, and does not wait for its file to load.
  */
 export const ALWAYS_SELECTED = "¶";
 
@@ -36,7 +36,7 @@ export type Message =
 
 /** Writes synchronously, so that the message arrives even if the process dies next. */
 export function send(message: Message): void {
-  // Newer releases of readline also end a line at these two characters, which JSON leaves unescaped.
+  // readline also ends a line at these two characters, which JSON leaves unescaped.
   const json = JSON.stringify(message).replaceAll("\u2028", "\\u2028").replaceAll("\u2029", "\\u2029");
   const line = Buffer.from(`${json}\n`);
   for (let written = 0; written < line.length;) written += writeSync(MESSAGES_FD, line, written);

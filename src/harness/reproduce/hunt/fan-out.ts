@@ -1,8 +1,7 @@
 /** A hunt across pods. Each hunts on its own share of the seeds, and the coordinator groups their failures. */
 
-import { rmSync } from "node:fs";
+import { mkdirSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { makeDirectories } from "../../../env/node/directories.ts";
 import { replaceFile } from "../../../env/node/replace-file.ts";
 import type { Failure } from "../../model/failure.ts";
 import { plural } from "../../model/format.ts";
@@ -62,7 +61,7 @@ export const HUNT_TASK: Task<HuntInput, HuntReport> = {
     const registry = await loadPlugins(BUILT_IN, plugins);
     const read = (text: string) => readLaunchedTarget(text, registry.targets, "in the image");
     const located = (run: DiagnosedRun): DiagnosedRun => ({ ...run, folder: run.folder && resolve(run.folder) });
-    makeDirectories(reportsDir);
+    mkdirSync(reportsDir, { recursive: true });
     await huntTarget(
       {
         ...request,
@@ -180,7 +179,7 @@ class MergedHunt {
       // The plan is saved first, so that the failure can be repeated even if its folder never arrives.
       this.#arriving.set(run, elapsedMs);
       const isSaved = this.series.save(() => {
-        makeDirectories(this.#reportsDir);
+        mkdirSync(this.#reportsDir, { recursive: true });
         replaceFile(saved, text);
       });
       if (isSaved) folder = await this.#fetch(run, shard);

@@ -1,5 +1,4 @@
 /** Collects the members' CPU profiles for `--profile`, in short segments, so that a kill loses only the last one. */
-import { setMaxListeners } from "node:events";
 import type { Clock, Timer } from "../../../env/clock.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { HttpResponse } from "../../host/member-http.ts";
@@ -61,7 +60,6 @@ export class Profiler {
   private constructor(options: ProfilerOptions, format: ProfileFormat) {
     this.#options = options;
     this.#format = format;
-    setMaxListeners(0, this.#abandon.signal);
   }
 
   /**

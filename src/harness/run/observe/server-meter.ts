@@ -1,5 +1,4 @@
 /** Samples the members during a run's load: their processes from the OS, and their /metrics. Also samples faultline. */
-import { setMaxListeners } from "node:events";
 import { getOrAdd } from "../../../base/get-or-add.ts";
 import type { Clock, Timer } from "../../../env/clock.ts";
 import { type Cluster, type ClusterMember, isMember } from "../../cluster/cluster.ts";
@@ -75,8 +74,6 @@ export class ServerMeter {
 
   constructor(options: ServerMeterOptions) {
     this.#options = options;
-    // Every scrape in flight listens, and coinciding boundaries start several for each member.
-    setMaxListeners(0, this.#abandon.signal);
     options.cluster.onStart((member) => {
       // The other roles of a target file are not sampled.
       if (this.#isStopped || !isMember(options.cluster, member)) return;

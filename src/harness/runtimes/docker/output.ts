@@ -1,11 +1,10 @@
 /** Merges a container's stdout and stderr line by line, and passes on an application's output without delay. */
-import { appendFileSync } from "node:fs";
+import { appendFileSync, mkdirSync } from "node:fs";
 import { dirname } from "node:path";
 import { Writable } from "node:stream";
 import { finished } from "node:stream/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import type Dockerode from "dockerode";
-import { makeDirectories } from "../../../env/node/directories.ts";
 import { type EngineContainer, REQUEST_TIMEOUT_MS, withTimeout } from "./engine/engine.ts";
 
 const NEWLINE = Buffer.from("\n");
@@ -82,7 +81,7 @@ export class AttachedOutput implements ContainerOutput {
 }
 
 export function createLogFile(path: string): void {
-  makeDirectories(dirname(path));
+  mkdirSync(dirname(path), { recursive: true });
   appendFileSync(path, "");
 }
 

@@ -1,11 +1,10 @@
 /** The host that runs members and the proxy as containers, in the star of networks that topology.ts describes. */
-import { createWriteStream } from "node:fs";
+import { createWriteStream, mkdirSync } from "node:fs";
 import { dirname } from "node:path";
 import type { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { isDeepStrictEqual } from "node:util";
 import { assert } from "../../../base/assert.ts";
-import { makeDirectories } from "../../../env/node/directories.ts";
 import { LaunchError } from "../../cluster/cluster.ts";
 import { launchOn } from "../../cluster/deployment.ts";
 import { type DiskFaultType, whyNotInContainers } from "../../cluster/disk-faults.ts";
@@ -242,7 +241,7 @@ class StarHost implements Host {
     const { runDir, log } = this.#options;
     const file = `${memberDataDir(runDir, name)}.tar`;
     try {
-      makeDirectories(dirname(file));
+      mkdirSync(dirname(file), { recursive: true });
       const archive = await this.#container(objectName).getArchive({ path: DATA_DIR });
       await pipeline(archive as Readable, createWriteStream(file));
     } catch (error) {

@@ -119,10 +119,8 @@ export class RecipeClient {
     }
   }
 
-  /** Runs all recipes side by side until `ended` aborts. */
-  async run(ended: AbortSignal): Promise<void> {
-    // A signal of the client's own, because Node warns about one with many listeners.
-    const signal = AbortSignal.any([ended]);
+  /** Runs all recipes side by side until `signal` aborts. */
+  async run(signal: AbortSignal): Promise<void> {
     const pauses = new Pauses(this.#context.clock, signal);
     const steps = [
       () => this.#lock(pauses, signal),

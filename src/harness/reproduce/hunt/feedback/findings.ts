@@ -3,10 +3,9 @@
  * whose features keep causing a known failure run less often. `hunt --findings` carries this to the next hunt.
  */
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { z } from "zod";
-import { makeDirectories } from "../../../../env/node/directories.ts";
 import { replaceFile } from "../../../../env/node/replace-file.ts";
 import type { Diagnosis } from "../../../diagnosis/diagnosis.ts";
 import { lockSite } from "../../../faults/members/instrumented.ts";
@@ -113,7 +112,7 @@ export function holdsFindings(file: string): boolean {
 /** Replaces the file atomically. Throws `RunError`. */
 export function writeFindings(file: string, findings: StoredFindings): void {
   try {
-    makeDirectories(dirname(file));
+    mkdirSync(dirname(file), { recursive: true });
     replaceFile(file, `${JSON.stringify(redact(findings))}\n`);
   } catch (error) {
     throw new RunError(`cannot write ${file}: ${(error as Error).message}`, "environment", { cause: error });

@@ -66,7 +66,7 @@ export class KubernetesApi {
       this.#outageLoggedMs = performance.now();
       this.#log(`retrying for up to ${timeoutMs / 1000} s: ${cause}`);
     };
-    return withRetries(attempt, { clock: nodeClock, timeoutMs, signal: dependentOf(signal), onOutage });
+    return withRetries(attempt, { clock: nodeClock, timeoutMs, signal, onOutage });
   }
 
   /** Resolves with the response's JSON. A POST that is repeated may find that its first attempt took effect. */
@@ -92,20 +92,20 @@ export class KubernetesApi {
    * against no timeout of a request. Any error of `connect` but a `KubernetesError` is taken for the network's.
    */
   async authenticated<T>(
-    signal: AbortSignal | undefined,
+    signal: AbortSignal = new AbortController().signal,
     connect: (options: RequestOptions) => Promise<T>,
   ): Promise<T> {
     const { client } = this;
     for (let isRenewed = false; ; isRenewed = true) {
-      const credentials = await untilAborted(client.credentials(), dependentOf(signal)).catch(({ message }: Error) => {
-        signal?.throwIfAborted();
+      const credentials = await untilAborted(client.credentials(), signal).catch(({ message }: Error) => {
+        signal.throwIfAborted();
         const line = `cannot get the credentials of context ${client.context}: ${shortened(message)}`;
         throw new KubernetesError(line, { isTransient: this.#wasAccepted });
       });
       try {
-        return await connect(client.optionsFor(credentials, REQUEST_TIMEOUT_MS, dependentOf(signal)));
+        return await connect(client.optionsFor(credentials, REQUEST_TIMEOUT_MS, signal));
       } catch (error) {
-        signal?.throwIfAborted();
+        signal.throwIfAborted();
         if (!(error instanceof KubernetesError)) throw unreachableError(client.description, error);
         if (!hasStatus(error, 401)) throw error;
         client.reject(credentials);
@@ -148,11 +148,6 @@ export class KubernetesApi {
     const body = await text(response).catch(() => "");
     return refusalError(this.client.context, { method, status, body, retryAfter: headers["retry-after"] });
   }
-}
-
-/** Many calls wait on one signal at once, and Node warns of a leak if a signal has more than ten listeners. */
-function dependentOf(signal: AbortSignal | undefined): AbortSignal {
-  return AbortSignal.any(signal === undefined ? [] : [signal]);
 }
 
 /** Settles like `work`, or rejects with the signal's reason as soon as it aborts. */

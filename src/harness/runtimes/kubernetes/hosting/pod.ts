@@ -1,7 +1,6 @@
 /** One pod as the harness in the load pod sees it: its agents, its log, and the server that runs in it. */
-import { appendFileSync } from "node:fs";
+import { appendFileSync, mkdirSync } from "node:fs";
 import { dirname } from "node:path";
-import { makeDirectories } from "../../../../env/node/directories.ts";
 import { LaunchError } from "../../../cluster/cluster.ts";
 import { firstResponse } from "../../../cluster/ready.ts";
 import type { ProcessExit } from "../../../host/managed-process.ts";
@@ -54,7 +53,7 @@ export class AgentPod {
   /** Rejects with `LaunchError`, or with the signal's reason. */
   async connect(signal: AbortSignal): Promise<void> {
     const { name, address: host, ports, token, logFile } = this.#options;
-    makeDirectories(dirname(logFile));
+    mkdirSync(dirname(logFile), { recursive: true });
     // A server that prints nothing has an empty log, not a missing one.
     appendQuietly(logFile, Buffer.alloc(0));
     const listener = {

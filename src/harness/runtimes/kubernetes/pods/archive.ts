@@ -2,9 +2,8 @@
  * The format in which files travel to and from pods: for each file a line `["PATH", BYTES]` and its content, and then
  * an empty line. Unlike tar it cannot express links, devices or permissions, so a pod cannot plant any.
  */
-import { closeSync, createReadStream, openSync, readdirSync, statSync, writeFileSync } from "node:fs";
+import { closeSync, createReadStream, mkdirSync, openSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
-import { makeDirectories } from "../../../../env/node/directories.ts";
 import { KubernetesError } from "../error.ts";
 
 const FILES_MAX = 100_000;
@@ -97,7 +96,7 @@ export class Unpacker {
       throw new KubernetesError(`the files exceed the limit of ${this.#bytesMax / 2 ** 20} MiB at ${path}`);
     if (++this.#files > FILES_MAX) throw new KubernetesError(`there are more than ${FILES_MAX} files`);
     const file = join(this.#folder, path);
-    makeDirectories(dirname(file));
+    mkdirSync(dirname(file), { recursive: true });
     this.#file = { descriptor: openSync(file, "wx"), left: bytes };
   }
 }

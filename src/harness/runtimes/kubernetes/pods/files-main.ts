@@ -1,9 +1,8 @@
 /** The pod's side of a file transfer: `pack FOLDER` writes an archive to its output, `unpack FOLDER` reads one. */
 
-import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
-import { makeDirectories } from "../../../../env/node/directories.ts";
 import { exitAfterOutput } from "../../../../env/node/exit.ts";
 import { packFolder, Unpacker } from "./archive.ts";
 
@@ -12,7 +11,7 @@ import { packFolder, Unpacker } from "./archive.ts";
  * that exists is from an earlier attempt whose response was lost, and may be in use.
  */
 async function unpack(folder: string): Promise<void> {
-  makeDirectories(folder);
+  mkdirSync(folder, { recursive: true });
   const staging = mkdtempSync(join(folder, ".incoming-"));
   const unpacker = new Unpacker(staging, Number.POSITIVE_INFINITY);
   try {

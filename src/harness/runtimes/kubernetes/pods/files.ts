@@ -1,7 +1,6 @@
 /** Sends files to a pod that runs faultline's image, and fetches a folder from it. */
-import { mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { makeDirectories } from "../../../../env/node/directories.ts";
 import { makeSparse } from "../../../host/sparse.ts";
 import { KubernetesError, PodGoneError } from "../error.ts";
 import type { RunNamespace } from "../namespace/run-namespace.ts";
@@ -48,7 +47,7 @@ export async function fetchFolder(
   { bytesMax = FETCH_MAX_BYTES, signal }: TransferOptions = {},
 ): Promise<void> {
   const attempt = async (): Promise<void> => {
-    makeDirectories(to);
+    mkdirSync(to, { recursive: true });
     const staging = mkdtempSync(join(to, ".incoming-"));
     const unpacker = new Unpacker(staging, bytesMax);
     try {
