@@ -12,8 +12,6 @@ export const NO_BYTES: Uint8Array = new Uint8Array(0);
  */
 export const BASE_KEY: RecordKey = [0, NO_BYTES];
 export const MANIFEST_KEY: RecordKey = [0, Buffer.from("\0manifest")];
-/** The bucket number that development builds before the first release used for the `key` bucket. */
-export const OLD_KEY_BUCKET_NUMBER = 1;
 export const KEY_BUCKET_NUMBER: number = BUCKETS.length + 1;
 
 /** The `key` bucket comes last: its records arrive in order, and LMDB leaves pages full only at the end of the tree. */

@@ -13,7 +13,7 @@ import { BackendError, BUCKETS, type BucketReader, DamageError } from "../backen
 import { decodeBase, isEncodedBase } from "../base-codec.ts";
 import { decodeManifest, differenceOf, FORMAT_VERSION, type Manifest, type Totals } from "../manifest.ts";
 import { type Checksums, checksumOf, noChecksums } from "./checksums.ts";
-import { BASE_KEY, bucketNumberOf, KEY_BUCKET_NUMBER, MANIFEST_KEY, OLD_KEY_BUCKET_NUMBER } from "./layout.ts";
+import { BASE_KEY, bucketNumberOf, KEY_BUCKET_NUMBER, MANIFEST_KEY } from "./layout.ts";
 import { readPreviousHead, readRecords } from "./pages.ts";
 
 export interface VerifiedFile {
@@ -77,7 +77,7 @@ async function verify(path: string, fillsTables: boolean, visitKeys?: Visit): Pr
       visitKeys?.(key, value);
     } else {
       const bucket = BUCKET_OF.get(number);
-      if (bucket === undefined) throw unknownBucket(path, number, head.manifest !== null);
+      if (bucket === undefined) throw new DamageError(path, `a record is in the unknown bucket ${number}`);
       const checksum = checksumOf(value);
       tallies[bucket].add(key, checksum, 1);
       if (fillsTables) tables[bucket].set(key, checksum);
@@ -112,10 +112,4 @@ function readManifest(path: string, bytes: Uint8Array | null): Manifest {
   throw new BackendError(
     `${path}: format version ${manifest.laterVersion} needs a later etcd-ts; this one reads up to ${FORMAT_VERSION}`,
   );
-}
-
-function unknownBucket(path: string, number: number, hasManifest: boolean): BackendError {
-  return number === OLD_KEY_BUCKET_NUMBER && !hasManifest
-    ? new BackendError(`${path}: written by an earlier version of this server, which ordered its buckets differently`)
-    : new DamageError(path, `a record is in the unknown bucket ${number}`);
 }
