@@ -75,6 +75,8 @@ for (const kind of ["etcd-ts", ...nightlyCases("etcd")] as const satisfies reado
     assert.match((await first).stdout, /^e\/[0-9a-f]+\none\n$/);
     const { leader } = await second;
     assert.ok(leader !== null);
+    // Go etcd reads a new leader's key afresh, so its observer would miss a value that has been replaced by then.
+    await eventually(async () => seen.includes("two"), "the second candidate is observed");
     await client.elections.proclaim(leader, bytes("three"));
     await eventually(async () => seen.includes("three"), "the proclaimed value is observed");
     assert.deepEqual(
