@@ -2,7 +2,7 @@
 import { type ApiRow, namesOfRows, rowsNamed } from "../model/api-rows.ts";
 import { classified, type Evidence } from "../model/outcome.ts";
 import { DEVIATIONS, type Deviation, FORFEITS, type Profile } from "../model/store-traits.ts";
-import { hasOddError, statusText } from "./result.ts";
+import { statusText } from "./result.ts";
 import type { Row } from "./row.ts";
 import { hasSymptom } from "./symptoms.ts";
 import type { RowResult } from "./verdict.ts";
@@ -76,21 +76,9 @@ export function falseLacks(
 ): readonly Evidence[] {
   return results
     .filter(({ id, status }) => status !== "unsupported" && lacks.some((row) => row === id))
-    .map((result): Evidence => {
-      const { id, status } = result;
-      const subject = `lacks ${id} on ${target}`;
-      const listed = `${target} lists ${id} under \`lacks\``;
-      // Releases up to 0.5.0 suggested such entries, so files that have them still pass.
-      if (hasOddError(result))
-        return {
-          subject,
-          kind: "warning",
-          summary: `${listed}, but the call works apart from one error. Remove the entry, so that plans test the call`,
-        };
-      return {
-        subject,
-        ...classified(status === "not-tested" ? "inconclusive" : "threshold", "no-result"),
-        summary: `${listed}, but that row is ${statusText(status)}: only a refused call can be lacked`,
-      };
-    });
+    .map(({ id, status }) => ({
+      subject: `lacks ${id} on ${target}`,
+      ...classified(status === "not-tested" ? "inconclusive" : "threshold", "no-result"),
+      summary: `${target} lists ${id} under \`lacks\`, but that row is ${statusText(status)}: only a refused call can be lacked`,
+    }));
 }

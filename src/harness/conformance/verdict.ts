@@ -14,7 +14,6 @@ import {
   type Crash,
   type Difference,
   hangs,
-  hasOddError,
   type RowObservation,
   type RowState,
   stateOf,
@@ -97,7 +96,7 @@ function exemptionOf(row: Row, observation: RowObservation, facts: StoreFacts): 
     return { kind: "newer-call", text: `added in etcd 3.${since}` };
   if (status === "unsupported" && row === GATEWAY_SERVED && facts.isEtcd !== true)
     return { kind: "optional", text: "only etcd must have one" };
-  if ((status === "unsupported" || hasOddError(observation)) && facts.lacks?.includes((row.original ?? row).id))
+  if (status === "unsupported" && facts.lacks?.includes((row.original ?? row).id))
     return { kind: "lack", text: "declared in `lacks`" };
   if (!hasSymptom(observation, symptom)) return null;
   if (bug !== undefined && hasBug(facts, bug)) return { kind: "known-bug", text: `known bug, etcd issue ${bug}`, bug };

@@ -52,6 +52,16 @@ test("only a refused row can be lacked, in either profile and whatever the previ
   equal(statusOf(resultsOf({ "txn.nested": "unsupported" }, NESTED), NESTED), "INCONCLUSIVE");
 });
 
+test("a call that works apart from one odd error cannot be lacked", () => {
+  const difference = { method: "KV.Txn", kind: "odd-error" };
+  const observation = { status: "wrong", difference, detail: "", exchanges: [], durationMs: 1 };
+  const row = ROWS.find(({ id }) => id === "txn.nested");
+  const odd = resultOf(row, observation, { version: "3.5.0", knownIssues: [], ...NESTED });
+  equal(odd.exemption, undefined);
+  for (const profile of ["etcd", "kubernetes"] as const)
+    equal(statusOf([...resultsOf({ "range.key": "supported" }), odd], NESTED, profile), "FAIL");
+});
+
 test("a store that lacks one row and fails the other as before cannot pass", () => {
   const statuses = { "txn.nested": "unsupported", "range.key": "wrong" } as const;
   const rows = exemptUnchanged(resultsOf(statuses, NESTED), resultsOf(statuses), "old");

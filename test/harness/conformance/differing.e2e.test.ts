@@ -127,13 +127,6 @@ nightlyTest("conformance leads with a lost event, then a crash, and then a diffe
   );
 });
 
-nightlyTest("a call with one odd error may stay under lacks, with a warning", async () => {
-  const target = storeWith(["odd-errors"], { lacks: ["lease.time-to-live"] });
-  const { code, stdout } = await conformance(target, "lease.grant,lease.time-to-live");
-  equal(code, 0, stdout);
-  match(unwrapped(stdout), /lacks: \[\].*the call works apart from one error/);
-});
-
 test("a hash that never changes, and a compaction that changes nothing, are no evidence", async () => {
   const faults = "faults=[{ compact: { every: 200ms, keep: 1 }, phase: steady }]";
   const store = storeWith(["constant-hash", "ignored-compaction"], {}, 2);
