@@ -119,12 +119,12 @@ test("the main metrics are the default, and the thresholds' are always shown", (
   assert.throws(() => chooseMetrics([planWith()], ["put.stedy.p50"]), /did you mean put.steady.p50/);
 });
 
-test("the error rate of the open loops is shown if a closed loop dilutes that of the run", () => {
+test("the error rate of the open loops replaces that of the run, if a closed loop dilutes that", () => {
   const errorRatesOf = (file: string) =>
     chooseMetrics([parsePlan(readFileSync(file, "utf8"), file, () => 1, BUILT_IN)]).filter((name) =>
       name.endsWith(".errors"),
     );
-  assert.deepEqual(errorRatesOf("workloads/quickstart.yaml"), ["request.open-loop.errors", "request.run.errors"]);
+  assert.deepEqual(errorRatesOf("workloads/quickstart.yaml"), ["request.open-loop.errors"]);
   assert.deepEqual(errorRatesOf("workloads/failover.yaml"), ["request.run.errors"]);
 });
 

@@ -76,15 +76,14 @@ function mainMetrics(plan: Plan): readonly string[] {
     const subjects = sent.length === 1 ? ["request"] : mainClasses(plan, sent);
     return subjects.flatMap((what) => measures.map((measure) => `${what}.${where}.${measure}`));
   };
+  const openErrors = `request.${OPEN_LOOP}.errors`;
   return [
     ...ofMainClasses(first(true), ["p50", "p99"]),
     ...["list", "keepalive", "handover"].map((what) => `${what}.${first(true)}.p50`),
     `request.${first(true)}.cpu`,
     `request.${first(false)}.throughput`,
     // A closed loop dilutes the whole run's error rate, so the faster setting would seem to have fewer errors.
-    // Scripts read that rate from the JSON result, so it stays.
-    ...(first(false) === undefined ? [] : [`request.${OPEN_LOOP}.errors`]),
-    `request.${WHOLE_RUN}.errors`,
+    first(false) !== undefined && known.has(openErrors) ? openErrors : `request.${WHOLE_RUN}.errors`,
     ...(plan.faults.length > 0 ? ofMainClasses(WHOLE_RUN, ["outage"]) : []),
     ...intervals.flatMap(ofNewClasses),
   ].filter((name) => known.has(name));
