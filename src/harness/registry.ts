@@ -31,7 +31,7 @@ export const BUILT_IN: Registry = {
   pluginFiles: [],
 };
 
-/** Whether a plugin has added or replaced a fault or a workload. The nemesis is rebuilt for any plugin. */
+/** Whether a plugin has added a fault or a workload. The nemesis is rebuilt for any plugin. */
 export function hasPluginClients({ faults, workloads }: Registry): boolean {
   return (
     faults.some((kind) => kind.name !== NEMESIS && !FAULT_KINDS.includes(kind)) ||

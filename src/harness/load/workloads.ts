@@ -3,7 +3,7 @@
 import { authority } from "../../base/authority.ts";
 import { prefixEnd } from "../../base/bytes.ts";
 import { EtcdClient } from "../../client/client.ts";
-import { accountNameOf, type RecoveryFailure } from "../model/account.ts";
+import type { RecoveryFailure } from "../model/account.ts";
 import { settingsOf } from "../plan/workloads.ts";
 import { Accountant } from "./account/accountant.ts";
 import { accountedBy } from "./account/channel.ts";
@@ -42,7 +42,7 @@ export class Workloads {
       const accountant = new Accountant({
         ...given,
         account: given.recorder.account,
-        workload: accountNameOf(kind.name),
+        workload: kind.name,
         readDeadlineMs: kind.readDeadlineMs?.(settings),
         mayProvokeErrors: !WORKLOAD_KINDS.includes(kind),
       });

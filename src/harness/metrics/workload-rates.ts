@@ -50,7 +50,7 @@ export function workloadRate(subject: WorkloadSubject, plan: object, phase: Phas
     campaigns ? lockRates(campaigns) : {},
     api?.mix?.lease ? { keepalive: (KEEPALIVES_PER_TTL.api * 1000) / api.leaseTtlMs } : {},
   ];
-  // A plugin may replace a built-in workload of the same name. Its different settings then yield NaN, which is skipped.
+  // Keepalives without a pause have no finite rate, and are left out.
   return sum(all.map((rates) => rates[subject] ?? 0).filter(Number.isFinite));
 }
 

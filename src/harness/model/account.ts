@@ -128,11 +128,6 @@ export function isOfLoad({ workload }: Pick<AccountEntry, "workload">): boolean 
   return workload !== ADMIN_CLIENT;
 }
 
-/** A workload's name in the account, which keeps a plugin's `mix` or `watchers` apart from the run's own. */
-export function accountNameOf(workload: string): string {
-  return workload === MIX || workload === WATCHERS ? `plugin ${workload}` : workload;
-}
-
 /**
  * How a request ended. `expected` is an error that its request can get from a correct store, such as "compacted", or
  * silence that etcd permits, such as that of a waiting Lock. `failed` and `unknown` are as in the history.

@@ -1,5 +1,5 @@
 /** Generates names for the faults that a plan leaves unnamed. */
-import { type FaultOrigins, inOldSpelling, planPosition } from "./old-spellings.ts";
+import { inOldSpelling, PLAN_POSITION } from "./old-spellings.ts";
 import type { PlannedFault } from "./plan.ts";
 import { isSiteChoice } from "./topology.ts";
 
@@ -16,9 +16,8 @@ const GENERATED_NAME_MAX = 56;
 export function withNames(
   faults: readonly MaybeNamed[],
   phases: readonly { readonly name: string }[],
-  kinds?: FaultOrigins,
 ): readonly PlannedFault[] {
-  const position = planPosition(kinds).under?.["faults"]?.under?.["fault"];
+  const position = PLAN_POSITION.under?.["faults"]?.under?.["fault"];
   const phaseIndex = (fault: MaybeNamed): number => phases.findIndex(({ name }) => name === fault.phase);
   const used = new Map<string, number>();
   const names = new Map<MaybeNamed, string>();

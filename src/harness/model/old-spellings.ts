@@ -48,26 +48,16 @@ const FAULTS: Readonly<Record<string, Position>> = {
   nemesis: { keys: { each: "faultDuration", eachMs: "faultDurationMs", rest: "quietPeriod", restMs: "quietPeriodMs" } },
 };
 
-/** The only kind of `FAULTS` whose name a plugin may take. */
-export const REPLACEABLE_FAULT = "cut-link";
-
-/** The kinds of fault that a plan is read with. */
-export type FaultOrigins = readonly { readonly name: string; readonly isOfPlugin?: true }[];
-
 /** The positions in a plan, both as a plan file and as plan.json has it. */
-export function planPosition(kinds: FaultOrigins = []): Position {
-  const isBuiltIn = (kind: string): boolean => !kinds.some(({ name, isOfPlugin }) => name === kind && isOfPlugin);
-  const faults = Object.fromEntries(Object.entries(FAULTS).filter(([kind]) => isBuiltIn(kind)));
-  return {
-    under: {
-      clients: { keys: { watchAgainEvery: "rewatchEvery", watchAgainEveryMs: "rewatchEveryMs" } },
-      leases: { keys: { through: "via" } },
-      phases: PHASE_POSITION,
-      faults: { under: { ...faults, fault: { choose: ({ kind }) => lookUp(faults, String(kind)) } } },
-      thresholds: METRIC_TEXT,
-    },
-  };
-}
+export const PLAN_POSITION: Position = {
+  under: {
+    clients: { keys: { watchAgainEvery: "rewatchEvery", watchAgainEveryMs: "rewatchEveryMs" } },
+    leases: { keys: { through: "via" } },
+    phases: PHASE_POSITION,
+    faults: { under: { ...FAULTS, fault: { choose: ({ kind }) => lookUp(FAULTS, String(kind)) } } },
+    thresholds: METRIC_TEXT,
+  },
+};
 
 const TRACKING = { keys: { figures: "metrics" }, under: { metrics: METRIC_TEXT, thresholds: METRIC_TEXT } };
 const SUITE_ENTRY: Position = {
@@ -105,7 +95,7 @@ export function standardSetting(path: string): { readonly path: string; readonly
   // The second step in one of these lists selects an item. Only a phase's name may contain dots.
   const [start = "", list] =
     /^(phases)\..+?(?=\.ask(?:\.|$)|$)/.exec(path) ?? /^(faults|thresholds)\.[^.]+/.exec(path) ?? [];
-  let position: Position | undefined = list === undefined ? planPosition() : planPosition().under?.[list];
+  let position: Position | undefined = list === undefined ? PLAN_POSITION : PLAN_POSITION.under?.[list];
   const steps = path.slice(start.length).replaceAll(/[^.]+/g, (step) => {
     const key = lookUp(position?.keys, step) ?? step;
     position = lookUp(position?.under, key);

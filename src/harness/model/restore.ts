@@ -70,7 +70,7 @@ interface AnyFault {
   readonly bump?: unknown;
 }
 
-/** Whether the plan has the built-in fault. A plugin's fault of the same name has other settings. */
+/** Whether the plan has the built-in fault. Up to 0.10.0, a run could have a plugin's of that name instead. */
 export function hasRestore({ faults }: { readonly faults: readonly { readonly fault: AnyFault }[] }): boolean {
   const hasSettings = ({ from, member, bump }: AnyFault): boolean =>
     (from === "backup" || from === "member") && member !== undefined && typeof bump === "boolean";

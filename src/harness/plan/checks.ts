@@ -2,7 +2,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { OPERATION_CLASSES, OPERATIONS, type Operation, type OperationClass } from "../model/operations.ts";
 import { IDLE, type Plan } from "../model/plan.ts";
-import { workloadKey } from "../model/workload-keys.ts";
 import type { ValidationError } from "./text.ts";
 import { settingsOf, type WorkloadSpec } from "./workloads.ts";
 
@@ -59,13 +58,13 @@ export function workloadChecks(plan: Plan, kinds: Kinds): ReadonlyMap<string, re
   const used = kinds.workloads.filter((kind) => settingsOf(plan, kind) !== null);
   const bare: Plan = {
     ...plan,
-    ...Object.fromEntries(used.map(({ name }) => [workloadKey(name), null])),
+    ...Object.fromEntries(used.map(({ name }) => [name, null])),
     phases: plan.phases.map((phase) => ({ ...phase, ...IDLE })),
   };
   const general = defaultChecks(bare, kinds);
   return new Map(
     used.map((kind) => {
-      const alone = { ...bare, [workloadKey(kind.name)]: settingsOf(plan, kind) };
+      const alone = { ...bare, [kind.name]: settingsOf(plan, kind) };
       const exercised = exercisedChecks(alone, kinds);
       return [
         kind.name,

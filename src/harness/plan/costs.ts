@@ -55,11 +55,6 @@ export const costsSchema: z.ZodType<CostSettings> = z
     "Instead of phases: fills a store, and measures what each kind of request costs. Only for `compare` and `bisect`.",
   );
 
-/** Whether a plan in plan syntax has the key. A plugin's workload of that name replaces it. */
-export function hasCosts(written: unknown, workloads: readonly string[]): boolean {
-  return isFields(written) && written["costs"] != null && !workloads.includes("costs");
-}
-
 /** The schema for hints on misplaced keys. It suggests moving a key such as `users` to `costs` only if that exists. */
 export function adviceSchema(written: unknown, schema: JsonSchema): JsonSchema {
   if (isFields(written) && "costs" in written) return schema;

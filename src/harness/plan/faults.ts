@@ -51,8 +51,6 @@ export const UPGRADE_KIND = "upgrade";
 export interface FaultSpec<Settings = unknown> {
   /** The fault's key in a plan, and its label in reports. */
   readonly name: string;
-  /** @internal A plugin has added the kind, perhaps in place of a built-in one of its name. */
-  readonly isOfPlugin?: true;
   /** One sentence for docs, schema and editors. */
   readonly description: string;
   /**
@@ -161,13 +159,8 @@ export function faultsSchema(kinds: readonly FaultSpec[]): z.ZodType<readonly Wr
   const shape: Record<string, z.ZodType> = Object.fromEntries(
     kinds.map(({ name, description, settings }) => [name, settings.describe(description).optional()]),
   );
-  for (const [key, schema] of Object.entries(commonKeys.shape)) {
-    // A plugin's fault may have the name of a common key that was added later, such as `until`. Accept both.
-    const namesake = shape[key];
-    shape[key] = namesake === undefined ? schema : z.union([namesake, schema]).optional();
-  }
-  const fault = z.strictObject(shape).transform((written, context): WrittenFault => {
-    const given = Object.entries(written).filter(([, value]) => typeof value === "object" && value !== null);
+  const fault = z.strictObject({ ...shape, ...commonKeys.shape }).transform((written, context): WrittenFault => {
+    const given = Object.entries<unknown>(written).filter(([, value]) => typeof value === "object" && value !== null);
     const [first] = given;
     if (first === undefined || given.length > 1) {
       const names = kinds.map((kind) => `\`${kind.name}\``).join(", ");
@@ -179,8 +172,7 @@ export function faultsSchema(kinds: readonly FaultSpec[]): z.ZodType<readonly Wr
       context.addIssue({ code: "custom", path: [kind], message: KIND_IS_RESERVED });
       return z.NEVER;
     }
-    const { [kind]: _settings, ...common } = written;
-    const { name, phase, role, after, at, duration, every, until } = common as z.output<typeof commonKeys>;
+    const { name, phase, role, after, at, duration, every, until } = written;
     const times = { atMs: at, durationMs: duration, ...(after === undefined ? {} : { after }) };
     return {
       name,
@@ -199,11 +191,7 @@ export function faultsSchema(kinds: readonly FaultSpec[]): z.ZodType<readonly Wr
 const NO_PHASE = "";
 
 /** Fills in the defaults: names, the only measured phase, and the times from the start of the phase to its end. */
-export function plannedFaults(
-  written: readonly WrittenFault[],
-  phases: readonly Phase[],
-  kinds: readonly FaultSpec[],
-): readonly PlannedFault[] {
+export function plannedFaults(written: readonly WrittenFault[], phases: readonly Phase[]): readonly PlannedFault[] {
   const [first, ...others] = phases.filter(({ measured }) => measured);
   const defaultPhase = first === undefined || others.length > 0 ? NO_PHASE : first.name;
   const timed = written.map((fault) => {
@@ -211,7 +199,7 @@ export function plannedFaults(
     const phaseMs = phases.find(({ name }) => name === phase)?.durationMs ?? 0;
     return { ...fault, phase, atMs, durationMs: durationMs ?? Math.max(0, phaseMs - atMs) };
   });
-  return withNames(timed, phases, kinds);
+  return withNames(timed, phases);
 }
 
 /** Replaces the target that each `upgrade` fault leads to. */

@@ -4,12 +4,11 @@ import { z } from "zod";
 import { appErrors } from "../apps/plan/apps.ts";
 import { readThresholds } from "../metrics/thresholds.ts";
 import { FINAL_PHASE } from "../model/history.ts";
-import { planPosition } from "../model/old-spellings.ts";
+import { PLAN_POSITION } from "../model/old-spellings.ts";
 import { memberCount, type Plan } from "../model/plan.ts";
-import { withWorkloadKeys } from "../model/workload-keys.ts";
 import { checkErrors, defaultChecks, hasDefaultChecks, withAddedChecks } from "./checks.ts";
 import { parseLeniently } from "./coerce.ts";
-import { adviceSchema, hasCosts, ignoredSettingErrors } from "./costs.ts";
+import { adviceSchema, ignoredSettingErrors } from "./costs.ts";
 import { PlanError } from "./error.ts";
 import { faultErrors, plannedFaults, withUpgradeTargets } from "./faults.ts";
 import { refuseOtherKind } from "./file-kind.ts";
@@ -58,7 +57,7 @@ export function parsePlan(
   { set = [], retarget, locateUpgrade = (named) => named }: PlanEdits = {},
 ): Plan {
   const { parser, costParser, json } = planSchemas(kinds);
-  const written = standardized(readPlanText(text, file), planPosition(kinds.faults));
+  const written = standardized(readPlanText(text, file), PLAN_POSITION);
   refuseOtherKind(written.value, file, "plan");
   const value = withoutExtensions(fromStoredPlan(written.value, json, kinds.targets));
   const isStored = isFields(written.value) && isFields(written.value["target"]);
@@ -70,7 +69,7 @@ export function parsePlan(
   const final = retargeted(edited, retarget);
   const failure = (errors: readonly ValidationError[]): Error => locatedError(errors, applied, written);
   const workloads = kinds.workloads.map(({ name }) => name);
-  const isCostPlan = hasCosts(final, workloads);
+  const isCostPlan = isFields(final) && final["costs"] != null;
   const ignored = isCostPlan ? ignoredSettingErrors(final, json, workloads) : [];
   if (ignored.length > 0) throw failure(ignored);
   const parsed = parseLeniently(isCostPlan ? costParser : parser, final, (path) => {
@@ -105,15 +104,14 @@ function resolved(
   kinds: PlanKinds,
   locateUpgrade: (named: string) => string,
 ): Plan {
-  const workloads = kinds.workloads.map(({ name }) => name);
-  const { seed: _seed, faults, checks: _checks, plugins: _named, ...rest } = withWorkloadKeys(written, workloads);
+  const { seed: _seed, faults, checks: _checks, plugins: _named, ...rest } = written;
   const { pluginFiles: plugins = [] } = kinds;
   return {
     ...rest,
     keys: resolvedKeys(rest.keys, rest),
     members: memberCount(rest.target, rest.members),
     ...(plugins.length === 0 ? {} : { plugins }),
-    faults: withUpgradeTargets(plannedFaults(faults, rest.phases, kinds.faults), locateUpgrade),
+    faults: withUpgradeTargets(plannedFaults(faults, rest.phases), locateUpgrade),
     seed,
     checks: [],
   };
@@ -141,7 +139,7 @@ function locatedError(
 function faultNames(plan: unknown, kinds: PlanKinds): readonly string[] | null {
   const { phases, faults } = plan as SchemaNode;
   const { data } = parseLeniently(planSchemas(kinds).parser, { name: "plan", phases, faults }, () => undefined);
-  return data === undefined ? null : plannedFaults(data.faults, data.phases, kinds.faults).map(({ name }) => name);
+  return data === undefined ? null : plannedFaults(data.faults, data.phases).map(({ name }) => name);
 }
 
 /**

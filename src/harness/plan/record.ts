@@ -4,9 +4,8 @@ import { isDeepStrictEqual } from "node:util";
 import type { z } from "zod";
 import { parseDurationMs } from "../../base/duration.ts";
 import { fixedWithinMs } from "../apps/model/checks.ts";
-import { type FaultOrigins, inOldSpelling, planPosition } from "../model/old-spellings.ts";
+import { inOldSpelling, PLAN_POSITION } from "../model/old-spellings.ts";
 import { IDLE, isFileTarget, type Plan, type Target } from "../model/plan.ts";
-import { withWorkloadNames } from "../model/workload-keys.ts";
 import { isDuration, isFields, itemsOf, type JsonSchema, propertyOf, type SchemaNode } from "./json-schema.ts";
 import { formatTarget, type TargetSpecs } from "./target.ts";
 
@@ -16,7 +15,7 @@ import { formatTarget, type TargetSpecs } from "./target.ts";
  */
 export function fromStoredPlan(value: unknown, schema: JsonSchema, targets: TargetSpecs): unknown {
   if (!isFields(value) || !isFields(value["target"])) return value;
-  const tagged = Object.entries(withWorkloadNames(value)).map(([key, field]) => {
+  const tagged = Object.entries(value).map(([key, field]) => {
     // A plan with `costs` has no phases.
     if (key === "phases" && isDeepStrictEqual(field, [])) return [key, undefined];
     if (key === "phases") return [key, keyedByKind(withoutIdleLoad(field), "loop")];
@@ -33,11 +32,11 @@ export function fromStoredPlan(value: unknown, schema: JsonSchema, targets: Targ
  * The plan as bisections and suites hash it: in the old spellings, and without the fields that only restate a default
  * or a target file. The hashes that 0.3.0 stored lack these fields, and depend on the order of the others.
  */
-export function hashedPlan(plan: Plan, faultKinds?: FaultOrigins): object {
+export function hashedPlan(plan: Plan): object {
   const { apps, target } = plan;
   const roles = isFileTarget(target) && target.roles.map(({ settings: _, ...role }) => role);
   return {
-    ...(inOldSpelling(plan, planPosition(faultKinds)) as object),
+    ...(inOldSpelling(plan, PLAN_POSITION) as object),
     ...(apps && { apps: apps.map(withoutDefaultWithin) }),
     ...(roles && { target: { ...target, roles } }),
   };
@@ -66,9 +65,7 @@ function keyedByKind(list: unknown, tag: string): unknown {
   if (!Array.isArray(list)) return list;
   return list.map((item: unknown) => {
     if (!isFields(item)) return item;
-    // An unset key must not replace a plugin's fault of the same name.
-    const present = Object.entries(item).filter(([, field]) => field !== undefined);
-    const entries = present.map(([key, field]) => {
+    const entries = Object.entries(item).map(([key, field]) => {
       if (key !== tag || !isFields(field)) return [key, field];
       const { kind, ...settings } = field;
       return [String(kind), settings];

@@ -395,8 +395,6 @@ const planSchema = (kinds: PlanKinds) =>
       .max(STOP_CAUSES.length)
       .describe("Ends the run at the first failure of a listed kind. Implies `epochs`.")
       .optional(),
-    // Repeated, so that a plugin's workload replaces any key of its name. The first spread sets the keys' order.
-    ...workloadFields(kinds.workloads),
   });
 
 /** A plan file as parsed, before the seed, the checks and the faults' names and times are filled in. */

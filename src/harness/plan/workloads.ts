@@ -2,7 +2,6 @@
 
 import type { z } from "zod";
 import type { Plan } from "../model/plan.ts";
-import { workloadKey } from "../model/workload-keys.ts";
 import type { Ranges } from "./ranges.ts";
 import type { ValidationError } from "./text.ts";
 
@@ -30,7 +29,7 @@ export function settingsOf<Settings>(
   plan: Readonly<Record<string, unknown>>,
   { name }: WorkloadSpec<Settings>,
 ): Settings | null {
-  return (plan[workloadKey(name)] as Settings | null | undefined) ?? null;
+  return (plan[name] as Settings | null | undefined) ?? null;
 }
 
 /** The workloads' part of the plan schema: one optional key per kind. */

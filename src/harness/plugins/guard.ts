@@ -9,8 +9,6 @@ import type { CheckKind } from "../checks/kind.ts";
 import type { ActiveFault, FaultKind } from "../faults/fault.ts";
 import { LoadError, type Workload, type WorkloadKind } from "../load/kind.ts";
 import { FAULT_CONDITIONS } from "../model/plan.ts";
-import { withWorkloadNames } from "../model/workload-keys.ts";
-import { isFields } from "../plan/json-schema.ts";
 import { ACTIVITY_SIGNS, type FaultRanges } from "../plan/ranges.ts";
 import { TargetError, type TargetKind } from "../targets/target.ts";
 import { messageOf, PluginError } from "./error.ts";
@@ -81,7 +79,6 @@ export function guardFault(kind: FaultKind): FaultKind {
   ] as const;
   return {
     ...withHooks(kind, `fault ${kind.name}`, hooks),
-    isOfPlugin: true,
     ...(kind.ranges && { ranges: guardRanges(kind.ranges, `fault ${kind.name}`) }),
     async inject(settings, context) {
       const undo = (step: () => Promise<void>): void => context.undo(() => settle("undo", step));
@@ -186,9 +183,7 @@ const REFUSAL_HOOKS = new Set(["whyNotApplicable", "whyInvalid", "refuse", "refu
 function withHooks<Kind extends object>(kind: Kind, what: string, hooks: readonly (keyof Kind & string)[]): Kind {
   const guarded = hooks.flatMap((name) => {
     if (kind[name] === undefined) return [];
-    const hook = (...given: unknown[]): unknown => {
-      // A hook that is given the plan looks for its plugin's workload by name.
-      const args = given.map((argument) => (isFields(argument) ? withWorkloadNames(argument) : argument));
+    const hook = (...args: unknown[]): unknown => {
       try {
         const value: unknown = Reflect.apply(kind[name] as () => unknown, kind, args);
         // Any other value, such as false, would count as a reason and silently disable a check.

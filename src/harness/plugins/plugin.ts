@@ -5,20 +5,21 @@ import type { CheckKind } from "../checks/kind.ts";
 import { withNemesis, withProfileCheck } from "../faults/catalogue.ts";
 import type { FaultKind } from "../faults/fault.ts";
 import type { WorkloadKind } from "../load/kind.ts";
+import { MIX, WATCHERS } from "../model/account.ts";
 import { ACTIONS } from "../model/roles.ts";
 import { CLUSTER_NEEDS, KIND_IS_RESERVED } from "../plan/faults.ts";
-import { jsonSchemaOf, propertyOf } from "../plan/json-schema.ts";
+import { jsonSchemaOf, propertyOf, schemaAt } from "../plan/json-schema.ts";
+import { planSchemas } from "../plan/schema.ts";
 import { BUILT_IN, type Registry } from "../registry.ts";
 import type { TargetKind } from "../targets/target.ts";
 import { PluginError } from "./error.ts";
 import { guardCheck, guardFault, guardTarget, guardWorkload } from "./guard.ts";
-import { type KindType, RESERVED_NAMES } from "./reserved-names.ts";
 
 /**
  * The default export of a plugin module. Its kinds implement the same interfaces as the built-in ones.
  *
- * A kind's `name` has at most 30 lower-case letters, digits and dashes. It must not be reserved
- * (docs/reference/compatibility.md) or taken by another plugin.
+ * A kind's `name` has at most 30 lower-case letters, digits and dashes. It must differ from those of the built-in
+ * kinds, the keys of a plan and other plugins' kinds. A prefix, as in `acme-clock`, keeps it free in later releases.
  *
  * - A plugin that cannot be loaded is a usage error, with exit code 64.
  * - A failure of a target's `resolve` or a workload's `open` is an environment error, with exit code 69.
@@ -83,21 +84,36 @@ export function withPlugin(registry: Registry, exported: unknown, source: string
   };
 }
 
-/** Adds kinds, each in place of a built-in one of its name. Throws `PluginError` if a name is taken. */
+/** The names that no kind has, but that would stand beside those of one type in a plan or a result. */
+const RESERVED_NAMES = {
+  target: () => [],
+  fault: () => keysAt(["faults", 0]),
+  workload: () => [...keysAt([]), MIX, WATCHERS],
+  // Verdicts and `shrink --check` use these for outcomes that no registered check reports.
+  check: () => ["liveness", "run", "crash"],
+} as const;
+
+function keysAt(path: readonly PropertyKey[]): readonly string[] {
+  return Object.keys(schemaAt(planSchemas(BUILT_IN).json, path)?.properties ?? {});
+}
+
+/** Throws `PluginError` if the name of an added kind is taken. */
 function withKinds<Kind extends { readonly name: string }>(
-  type: KindType,
+  type: keyof typeof RESERVED_NAMES,
   kinds: readonly Kind[],
   added: readonly NoInfer<Kind>[],
   source: string,
 ): readonly Kind[] {
-  const builtIn: readonly object[] = BUILT_IN[`${type}s`];
-  const fromPlugins = kinds.filter((kind) => !builtIn.includes(kind));
-  const taken = new Set([...RESERVED_NAMES[type], ...fromPlugins.map(({ name }) => name)]);
-  for (const { name } of added) {
-    if (taken.has(name)) throw new PluginError(`plugin ${source}: ${type} ${name}: the name is already in use`);
-    taken.add(name);
+  const all = [...kinds];
+  for (const kind of added) {
+    const { name } = kind;
+    if ([...all.map((one) => one.name), ...RESERVED_NAMES[type]()].includes(name))
+      throw new PluginError(
+        `plugin ${source}: ${type} ${name}: the name is already in use; rename it in the plugin and in your plans, for example to my-${name}`,
+      );
+    all.push(kind);
   }
-  return [...kinds.filter((kind) => added.every(({ name }) => name !== kind.name)), ...added];
+  return all;
 }
 
 function validated(exported: unknown, source: string): Plugin {

@@ -10,14 +10,14 @@ import type { OnProgress } from "../checks/progress.ts";
 import { excerpt, type ImportedHistory } from "../history/imported.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { loadNamedPlugins } from "../plugins/load.ts";
-import type { Registry } from "../registry.ts";
+import { BUILT_IN, type Registry } from "../registry.ts";
 import { isInEpochs, readEpochFacts } from "../stored/epochs/files.ts";
 import { scalarOf } from "../stored/import/edn.ts";
 import { type HistoryFormat, importFile, jepsenFileIn, openSource } from "../stored/import/formats.ts";
 import { importReportFolder, isRobustnessReport } from "../stored/import/robustness.ts";
 import { addSecretsOfRun } from "../stored/quoted-secrets.ts";
 import { HistoryError } from "../stored/reader.ts";
-import { historyOf, RUN_FILES, readPlan } from "../stored/run-files.ts";
+import { historyOf, RUN_FILES, readPlan, readVerdict } from "../stored/run-files.ts";
 import { checkEpochAlone } from "./epochs/stored.ts";
 import { RunError } from "./error.ts";
 import { checkHistory } from "./evaluate/evaluate.ts";
@@ -139,16 +139,29 @@ async function* withProgress(content: AsyncIterable<Uint8Array>, onProgress?: On
 }
 
 /**
- * Loads the plugins that the run's plan names. Rejects if a check is still unknown, since the stored verdict would be
- * replaced by an inconclusive one.
+ * Loads the plugins that the run's plan names. Rejects if one of the run's checks is not available, since the stored
+ * verdict would be replaced by one without it.
  */
 async function registryOfRun(folder: string, given: Registry, trust: boolean): Promise<Registry> {
   if (!existsSync(join(folder, RUN_FILES.plan))) return given;
   const { plugins: paths = [], checks } = readPlan(folder);
+  const replaced = paths.length === 0 ? undefined : replacedCheckOf(folder);
+  if (replaced !== undefined)
+    throw new RunError(
+      `${folder}: its check ${replaced} was a plugin's, and that name is now faultline's; rename it in the plugin, and check ${historyOf(folder)} with --plugin`,
+      "usage",
+    );
   const registry = await loadNamedPlugins(given, { paths, folder, source: folder, trust });
   const unknown = checks.find((check) => !registry.checks.some(({ name }) => name === check));
   if (unknown === undefined) return registry;
   throw new RunError(`${folder}: unknown check ${unknown}; pass the plugin that defines it with --plugin`, "usage");
+}
+
+/** Up to 0.10.0, a plugin's check could replace a built-in one. Only the result of a plugin's check has a label. */
+function replacedCheckOf(folder: string): string | undefined {
+  const { checks = [] } = existsSync(join(folder, RUN_FILES.verdict)) ? readVerdict(folder) : {};
+  const ofPlugins = checks.flatMap(({ check, label }) => (label === undefined ? [] : check));
+  return ofPlugins.find((check) => BUILT_IN.checks.some(({ name }) => name === check));
 }
 
 /** `initial` is as for `checkImported`. */

@@ -7,7 +7,6 @@ import { proposalBytes } from "../cluster/proposal-size.ts";
 import { putRequest, txnRequest } from "../load/call-messages.ts";
 import { WORKLOAD_KINDS } from "../load/catalogue.ts";
 import { API } from "../load/kinds/api/kind.ts";
-import { accountNameOf } from "../model/account.ts";
 import type { Call } from "../model/calls.ts";
 import type { LimitFlag } from "../model/etcd-errors.ts";
 import { isExternal, type Plan } from "../model/plan.ts";
@@ -77,7 +76,7 @@ export function exceededLimits(plan: Plan, registry: Registry): readonly Exceede
     const value = hasUnknownLimits ? null : (limit.of(settings) ?? null);
     const sources = [
       ...exceeding(planned, limit, value ?? 0, plan).map(({ source }) => source),
-      ...unpredictable.map(({ name }) => accountNameOf(name)),
+      ...unpredictable.map(({ name }) => name),
       ...(value === null || value < limit.probeNeed ? [PROBE_SOURCE] : []),
     ];
     return { flag: limit.flag, value, sources };

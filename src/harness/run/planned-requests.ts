@@ -47,11 +47,8 @@ export function plannedRequests(plan: Plan, registry: Registry): readonly Planne
     calls: mixCalls(name, { kind: "put", key, value, ...(name === "update" && hasLeases && { lease: LEASE }) }),
     hasPlanValues: true,
   });
-  // A plugin may have replaced a built-in workload.
-  const settings = <Settings>(kind: WorkloadSpec<Settings>): Settings | null =>
-    registry.workloads.some((one) => one === kind) ? settingsOf(plan, kind) : null;
-  const hasLeases = settings(KUBERNETES) !== null;
-  const api = settings(API);
+  const hasLeases = settingsOf(plan, KUBERNETES) !== null;
+  const api = settingsOf(plan, API);
   const isGoEtcd = implementationOf(target, registry.targets) === "go-etcd";
   const lock = queueCall(`${lockName(keys.prefix, 0)}/`, "");
   const candidate = queueCall(`${lockName(keys.prefix, "election-0")}/`, `${LEASE}/0`);
@@ -69,7 +66,9 @@ export function plannedRequests(plan: Plan, registry: Registry): readonly Planne
     // With the full API, the API servers claim each compaction by updating the last key.
     ...(hasLeases && traitsOf(target).profile !== "kubernetes" ? [ofMix(KUBERNETES.name, "update")] : []),
     ...(api === null ? [] : [{ source: API.name, calls: apiCalls(api, keys.prefix) }]),
-    ...workloads.flatMap(([kind, call]) => (settings(kind) === null ? [] : { source: kind.name, calls: [call] })),
+    ...workloads.flatMap(([kind, call]) =>
+      settingsOf(plan, kind) === null ? [] : { source: kind.name, calls: [call] },
+    ),
   ];
 }
 

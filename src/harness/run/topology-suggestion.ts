@@ -35,7 +35,6 @@ const SITE_NAMES = [..."abcdefghijklmnopqrstuvwxyz"];
 export function topologySuggestions(plan: Plan, registry: Registry): readonly string[] {
   // A topology would also delay the links to a target file's other roles.
   if (isFileTarget(plan.target) && plan.target.roles.length > 1) return [];
-  if (registry.faults.some(({ name, isOfPlugin }) => name === LATENCY.name && isOfPlugin)) return [];
   const members = memberNames(plan.members + spareCount(plan, registry));
   const timing = { ...plan.clients, ...launchedSettings(plan, registry) };
   const phases = plan.phases.flatMap((phase) => {

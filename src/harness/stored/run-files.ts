@@ -11,13 +11,10 @@ import { shapeTotals } from "../history/account.ts";
 import type { AccountEntry } from "../model/account.ts";
 import type { RunEvent } from "../model/events.ts";
 import { isSystemError } from "../model/exit.ts";
-import { withNames } from "../model/fault-names.ts";
-import { inStandardSpelling, planPosition, REPLACEABLE_FAULT } from "../model/old-spellings.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
 import type { ServerSamples } from "../model/server.ts";
 import type { Verdict } from "../model/verdict.ts";
-import { withStoredWorkloadKeys, withWorkloadNames } from "../model/workload-keys.ts";
 import { type ConfinedPath, findConfined, requireConfined } from "./confined-path.ts";
 import { APP_RECORD, EVENT } from "./formats/events.ts";
 import { parseStored } from "./formats/format.ts";
@@ -27,6 +24,7 @@ import { VERDICT } from "./formats/verdict.ts";
 import { RunFileError } from "./run-file-error.ts";
 import { typedEvent, typedVerdict } from "./upgrade/causes.ts";
 import { withMemberEpisodes } from "./upgrade/episodes.ts";
+import { upgradedPlan } from "./upgrade/plan.ts";
 import { typedSamples } from "./upgrade/qualifiers.ts";
 import { standardCommand, standardVerdict } from "./upgrade/spellings.ts";
 
@@ -87,7 +85,7 @@ function packedOrPlain(folder: string, name: string): ConfinedPath {
 }
 
 export function writePlan(folder: string, plan: Plan): void {
-  writeJson(folder, RUN_FILES.plan, withWorkloadNames(plan));
+  writeJson(folder, RUN_FILES.plan, plan);
 }
 
 export function writePlanText(folder: string, text: string): void {
@@ -134,12 +132,7 @@ export function readShrunkPlanText(folder: string): string | null {
 }
 
 export function readPlan(folder: string): Plan {
-  const stored = withStoredWorkloadKeys(readJson(folder, RUN_FILES.plan, PLAN_OUTLINE) as Plan);
-  // Only loading the plugins would tell whether one of them has replaced that fault.
-  const kinds = stored.plugins === undefined ? [] : [{ name: REPLACEABLE_FAULT, isOfPlugin: true } as const];
-  const plan = inStandardSpelling(stored, planPosition(kinds));
-  // Release f09421d did not store fault names.
-  return { ...plan, faults: withNames(plan.faults, plan.phases) };
+  return upgradedPlan(readJson(folder, RUN_FILES.plan, PLAN_OUTLINE) as Plan);
 }
 
 export function readEvents(folder: string): readonly RunEvent[] {

@@ -7,7 +7,6 @@ import { checkLiveness } from "../../../src/harness/checks/liveness/liveness.ts"
 import { checkLocks } from "../../../src/harness/checks/lock.ts";
 import { MemberClocks } from "../../../src/harness/checks/member-clocks.ts";
 import { checkRecipes } from "../../../src/harness/checks/recipes/recipes.ts";
-import { FAULT_KINDS } from "../../../src/harness/faults/catalogue.ts";
 import { clockRatesOf } from "../../../src/harness/faults/kinds/clock.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import { CLOCK_RATE_ENTRY } from "../../../src/harness/model/clock.ts";
@@ -89,11 +88,7 @@ test("two sessions may overlap by as much as the store's clock has drifted", () 
 });
 
 test("an expiry is overdue despite a wall jump, and later by the rate of a slow clock", () => {
-  const kindOf = (
-    settings: { rate?: number; jump?: number },
-    aliveAt: number,
-    kinds = FAULT_KINDS,
-  ): string | undefined => {
+  const kindOf = (settings: { rate?: number; jump?: number }, aliveAt: number): string | undefined => {
     const members = ["n1"];
     const events: readonly RunEvent[] = [
       { atNs: 0, kind: "fault-injected", fault: "skew", members, description: "" },
@@ -112,13 +107,11 @@ test("an expiry is overdue despite a wall jump, and later by the rate of a slow 
       thresholds: [],
       electionTimeoutMs: 1000,
       deadlineMs: 2000,
-      clockRates: clockRatesOf(faults, kinds),
+      clockRates: clockRatesOf(faults),
     };
     return checkLiveness(run, { ...limits, intervals: [], faults, hasQuota: false, hostStalls: [] })[0]?.kind;
   };
   assert.deepEqual([kindOf({ jump: 1000 }, 8.9), kindOf({ jump: 1000 }, 9.1)], ["pass", "liveness"]);
   assert.deepEqual([kindOf({ rate: 0.5 }, 17.9), kindOf({ rate: 0.5 }, 18.1)], ["pass", "liveness"]);
   assert.equal(kindOf({ rate: 50 }, 80), "pass", "the server's own timeouts may keep it from making progress");
-  const replaced = FAULT_KINDS.map((kind) => ({ ...kind }));
-  assert.equal(kindOf({ jump: 1000 }, 80, replaced), "pass", "a plugin's fault of that name may do anything");
 });

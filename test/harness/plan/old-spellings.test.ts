@@ -143,19 +143,18 @@ test("a name that the user chose is never renamed", () => {
   assert.deepEqual(plan.thresholds, thresholds);
 });
 
-test("a plugin's fault keeps its keys, values and default name, also in place of a built-in one", () => {
+test("a plugin's fault keeps its keys, values and default name", () => {
   const settings = z.strictObject({ as: z.enum(["silence", "drop"]), way: z.string().optional() });
-  const faults = ["cut-link", "own"].map((name) => ({ name, description: "d", settings, inject: async () => ({}) }));
+  const faults = [{ name: "own", description: "d", settings, inject: async () => ({}) }];
   const registry = withPlugin(BUILT_IN, { faults }, "plugin.js");
-  const list = "[{ cut-link: { as: silence } }, { cut-link: { as: drop } }, { own: { as: silence, way: in } }]";
+  const list = "[{ own: { as: drop } }, { own: { as: silence, way: in } }]";
   const text = `name: p
 phases: [{ name: p, closed: { concurrency: 1 }, duration: 1s, mix: { put: 1 } }]
 faults: ${list}`;
   assert.deepEqual(
     parsePlan(text, "p", () => 7, registry).faults.map(({ name, fault }) => [name, fault]),
     [
-      ["cut-link-silence", { kind: "cut-link", as: "silence" }],
-      ["cut-link-drop", { kind: "cut-link", as: "drop" }],
+      ["own-drop", { kind: "own", as: "drop" }],
       ["own-silence-in", { kind: "own", as: "silence", way: "in" }],
     ],
   );

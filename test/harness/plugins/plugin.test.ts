@@ -10,8 +10,7 @@ import { readHeader, readRecord } from "../../../src/harness/history/records.ts"
 import type { WorkloadContext, WorkloadKind } from "../../../src/harness/load/kind.ts";
 import { lockName } from "../../../src/harness/load/kinds/locks/contenders.ts";
 import { workloadPrefix } from "../../../src/harness/load/workloads.ts";
-import { duration } from "../../../src/harness/plan/duration.ts";
-import { parsePlan, planText } from "../../../src/harness/plan/plan.ts";
+import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { whyNotOnRoles } from "../../../src/harness/plan/roles.ts";
 import { PLUGIN_TIMEOUT_MS } from "../../../src/harness/plugins/guard.ts";
 import { withPlugin } from "../../../src/harness/plugins/plugin.ts";
@@ -49,7 +48,7 @@ test("a plugin cannot replace a built-in kind or a key of the plan, or use a nam
     { targets: [{ name: "etcd", description: "Mine.", resolve: () => ({ command: ["true"] }) }] },
     { checks: [CHECK, CHECK] },
   ];
-  for (const plugin of taken) assert.throws(() => add(plugin), /the name is already in use$/);
+  for (const plugin of taken) assert.throws(() => add(plugin), /the name is already in use; rename it/);
 });
 
 test("a nemesis may name a plugin's fault, and a hook that throws is the plugin's error", () => {
@@ -232,34 +231,20 @@ slowTest("custom entries are copied, read back from the history's format, and li
   assert.equal(accepted, Math.floor((128 * 2 ** 20) / 65_003));
 });
 
-test("a plugin keeps a name that a built-in kind took after release e8000bac, but only one plugin can have it", () => {
-  const plugin = { faults: [{ ...FAULT, name: "clock" }], checks: [{ ...CHECK, name: "app-view" }] };
-  const registry = add(plugin);
-  const named = [...registry.faults, ...registry.checks].filter(({ name }) => ["clock", "app-view"].includes(name));
-  assert.deepEqual(
-    named.map(({ description }) => description),
-    ["Mine.", "Mine."],
-  );
-  assert.throws(() => withPlugin(registry, plugin, "q.mjs"), /the name is already in use$/);
-});
-
-test("a plugin's fault does not need of a role what the built-in one of its name needs", () => {
-  const reasonOf = (fault: object, registry = BUILT_IN): string | null => {
-    const plan = { ...PLAN, target: "kine-postgres", faults: [{ ...fault, phase: "a" }] };
-    return whyNotOnRoles(
-      parsePlan(JSON.stringify(plan), "p", () => 1, registry),
-      registry.faults,
-    );
-  };
-  const settings = z.strictObject({ between: z.string().optional() });
-  const registry = add({ faults: ["admin", "cut-link"].map((name) => ({ ...FAULT, name, settings })) });
-  for (const fault of [{ admin: {}, role: "database" }, { "cut-link": { between: "n1/n2" } }]) {
-    assert.match(reasonOf(fault) ?? "", /does not serve etcd's API|do not connect to each other/);
-    assert.equal(reasonOf(fault, registry), null);
-  }
+test("only one plugin can have a name", () => {
+  const plugin = { faults: [FAULT] };
+  assert.throws(() => withPlugin(add(plugin), plugin, "q.mjs"), /the name is already in use; rename it/);
 });
 
 test("a plugin's fault declares what it needs, as a built-in one does", () => {
+  for (const fault of [{ admin: {}, role: "database" }, { "cut-link": { between: "n1/n2" } }]) {
+    const text = JSON.stringify({ ...PLAN, target: "kine-postgres", faults: [{ ...fault, phase: "a" }] });
+    const reason = whyNotOnRoles(
+      parsePlan(text, "p", () => 1, BUILT_IN),
+      BUILT_IN.faults,
+    );
+    assert.match(reason ?? "", /does not serve etcd's API|do not connect to each other/);
+  }
   const reasonOf = (declared: object): string | null => {
     const registry = add({ faults: [{ ...FAULT, name: "mine", settings: z.strictObject({}), ...declared }] });
     const plan = { ...PLAN, target: "kine-postgres", faults: [{ mine: {}, role: "database", phase: "a" }] };
@@ -273,21 +258,6 @@ test("a plugin's fault declares what it needs, as a built-in one does", () => {
   assert.match(reasonOf({ refuseRole: () => "not here" }) ?? "", /not here$/);
   assert.throws(() => reasonOf({ clusterNeeds: ["leaders"] }), /faults\.0\.clusterNeeds\.0: /);
   assert.throws(() => reasonOf({ refuseRole: () => false }), /expected a reason or null/);
-});
-
-test("a plugin's fault may be named `until`, beside faults that have a condition", () => {
-  const settings = z.strictObject({ revision: z.int().default(7), wait: duration.optional() });
-  const plugin = { faults: [{ ...FAULT, name: "until", settings }] };
-  const registry = add(plugin);
-  const parse = (text: string) => parsePlan(text, "p", () => 1, registry);
-  const written = [{ until: { wait: "2s" } }, { pause: { member: "n1" }, until: "leader-change" }];
-  const plan = parse(JSON.stringify({ ...PLAN, faults: written.map((fault) => ({ ...fault, phase: "a" })) }));
-  assert.deepEqual(
-    plan.faults.map(({ fault, until }) => until ?? fault),
-    [{ kind: "until", revision: 7, wait: 2000 }, "leader-change"],
-  );
-  for (const text of [JSON.stringify(plan), planText(plan, registry)]) assert.deepEqual(parse(text), plan);
-  assert.throws(() => withPlugin(registry, plugin, "q.mjs"), /the name is already in use$/);
 });
 
 test("the keys of workloads and locks stay under the prefix on which an external cluster's user has rights", () => {

@@ -187,10 +187,7 @@ test("a bisection resumes, although its command now has the standard names", asy
   const [phase] = plan.phases;
   const [limit] = readLimits(["put.rest.p99.9 +10%"], plan, phase).limits;
   const resume = (folder: string, question: object) =>
-    resumeRecord(
-      join(FOLDER, folder),
-      questionHashes("a", "b", { question, plan, good: { kind: "ts" }, registry: BUILT_IN }),
-    );
+    resumeRecord(join(FOLDER, folder), questionHashes("a", "b", { question, plan, good: { kind: "ts" } }));
   assert.deepEqual(Object.keys(resume("bisect-failure", { failure: null, check: "put.rest.max" }).builds), ["a"]);
   assert.deepEqual(Object.keys(resume("bisect-limit", { limit, phase }).builds), ["a"]);
   assert.throws(() => resume("bisect-failure", { failure: null, check: "put.rest.errors" }), /with other ends/);

@@ -130,10 +130,10 @@ function narrowed({
 export function questionHashes(
   goodId: string,
   badId: string,
-  { question, plan, good, registry }: Pick<BisectOptions, "question" | "plan" | "good" | "registry">,
+  { question, plan, good }: Pick<BisectOptions, "question" | "plan" | "good">,
 ): readonly string[] {
   // The path of the repository may be written in another way next time.
-  const hashed = { ...hashedPlan(plan, registry.faults), seed: 0, target: { ...good, source: null } };
+  const hashed = { ...hashedPlan(plan), seed: 0, target: { ...good, source: null } };
   const asked = inOldSpelling(question, { under: { phase: PHASE_POSITION } });
   const forms = hashedForms(JSON.stringify([goodId, badId, asked, hashed]));
   return forms.map((form) => createHash("sha256").update(form).digest("hex"));

@@ -9,7 +9,6 @@ import { capitalize, plural } from "../../model/format.ts";
 import { type Evidence, statusOf } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Threshold } from "../../model/threshold.ts";
-import { workloadKey } from "../../model/workload-keys.ts";
 import { defaultChecks } from "../../plan/checks.ts";
 import { PlanError } from "../../plan/error.ts";
 import { parsePlan, planText, validatePlan } from "../../plan/plan.ts";
@@ -215,7 +214,7 @@ export function searchOptionsOf(
 ): Pick<ShrinkOptions, "defaults" | "workloads" | "checksOf" | "linesOf"> {
   return {
     defaults: parsePlan(PLAN_OF_DEFAULTS, "defaults", () => 0, registry),
-    workloads: registry.workloads.map(({ name }) => workloadKey(name)),
+    workloads: registry.workloads.map(({ name }) => name),
     checksOf: (plan) => defaultChecks(plan, registry),
     linesOf(plan) {
       if (plan.phases.length === 0 || validatePlan(plan, registry).length > 0) return null;

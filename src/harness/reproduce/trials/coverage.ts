@@ -1,5 +1,4 @@
 /** What the runs of a hunt exercised, out of everything that the registered kinds declare. */
-import { accountNameOf } from "../../model/account.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { OPERATION_CLASSES } from "../../model/operations.ts";
 import type { Plan, PlannedFault } from "../../model/plan.ts";
@@ -52,7 +51,7 @@ export function coverageOfRun({ plan, events, verdict, samples }: RunRecords, re
         injections.some(({ name }) => effective.has(name)),
       ),
     ),
-    ...workloads.map(({ name }) => row("workload", name, served.includes(accountNameOf(name)))),
+    ...workloads.map(({ name }) => row("workload", name, served.includes(name))),
     ...operations.map((name) => row("operation", name, succeeded.includes(name))),
     ...verdict.checks.map(({ check, verdict: result, notExercised = [], situations = [] }) => {
       const absent = situations.filter(({ arose }) => !arose).map(({ app, tests }) => `${tests} in ${app}`);

@@ -23,7 +23,6 @@ import {
 } from "../../model/plan.ts";
 import { hasStatusLeader, promisedLoss, toleratedLosses } from "../../model/roles.ts";
 import { firstMissing, type HasTraits, offers, traitsOf } from "../../model/store-traits.ts";
-import { workloadKey } from "../../model/workload-keys.ts";
 import { checkErrors, defaultChecks, idleChecks } from "../../plan/checks.ts";
 import { faultErrors } from "../../plan/faults.ts";
 import { isRaftRole, whyNotOnRoles } from "../../plan/roles.ts";
@@ -269,7 +268,7 @@ class Fitter {
     const missing = firstMissing(this.#store, requirementsOf(kind, settings));
     const [invalid] = this.#plans.flatMap((plan) => kind.validate?.(settings, plan) ?? []);
     const isLost = missing !== null || invalid !== undefined;
-    this.#plan = { ...this.#plan, [workloadKey(name)]: isLost ? null : settings };
+    this.#plan = { ...this.#plan, [name]: isLost ? null : settings };
     if (isLost) {
       const need = missing === "etcd-api" ? "outside the profile kubernetes" : `the store lacks ${missing}`;
       this.#lostWorkloads.set(name, missing === null ? String(invalid?.message) : need);

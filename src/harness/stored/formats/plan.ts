@@ -43,7 +43,7 @@ const app = z.object({
   passEnv: texts.optional(),
 });
 
-/** A map or null under this key is the settings of a plugin's workload (model/workload-keys.ts). */
+/** A map or null under this key is the settings of a plugin's workload (upgrade/plan.ts). */
 const apps = z.union([z.array(app), z.object({})]).nullish();
 
 export const PLAN_OUTLINE: z.ZodType = z.object({

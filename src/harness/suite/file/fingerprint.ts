@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { isPreciseRoundTrip } from "../../model/delays.ts";
-import { inOldSpelling, planPosition } from "../../model/old-spellings.ts";
+import { inOldSpelling, PLAN_POSITION } from "../../model/old-spellings.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 import type { PlanFingerprint } from "../../model/suite-run.ts";
 import { siteRttsMs } from "../../model/topology.ts";
@@ -32,7 +32,7 @@ const RELEASED_IDS = `
 export function fingerprintOf(plan: Plan, kinds: PlanKinds): PlanFingerprint {
   const { json } = planSchemas(kinds);
   const written = withoutDefaults(fromStoredPlan(normalized(plan), json, kinds.targets), json);
-  const settings = inOldSpelling(written, planPosition(kinds.faults)) as SchemaNode;
+  const settings = inOldSpelling(written, PLAN_POSITION) as SchemaNode;
   const measured = Object.entries(settings).filter(([key]) => !UNMEASURED_KEYS.includes(key));
   const keys = Object.fromEntries(measured.map(([key, value]) => [key, hashOf(value)]));
   // Up to 0.6.0, short delays took longer than a plan asked for, so those results are no baseline for the same plan.

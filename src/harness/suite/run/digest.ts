@@ -75,6 +75,6 @@ function hashedFields(group: EntryGroup, pluginHashes: Suite["pluginHashes"]): o
     ...(isBugPlan(entry) && { isBugPlan: true }),
     ...(comparesPrevious(entry) && { comparesPrevious: true }),
     ...(skipsIfUnsupported(entry) && { skipsIfUnsupported: true }),
-    plan: { ...hashedPlan({ ...plan, target }, entry.registry.faults), plugins },
+    plan: { ...hashedPlan({ ...plan, target }), plugins },
   };
 }

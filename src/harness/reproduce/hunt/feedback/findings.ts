@@ -12,7 +12,6 @@ import { lockSite } from "../../../faults/members/instrumented.ts";
 import { isSystemError } from "../../../model/exit.ts";
 import { ANY_OUTAGE, failureKey, stuckOf } from "../../../model/failure.ts";
 import type { Plan } from "../../../model/plan.ts";
-import { workloadKey } from "../../../model/workload-keys.ts";
 import type { Registry } from "../../../registry.ts";
 import { RunError } from "../../../run/error.ts";
 import { redact } from "../../../secrets/known.ts";
@@ -246,9 +245,7 @@ export class HuntFeedback {
         `fault ${fault.kind}`,
         ...(until === undefined ? [] : [`until ${until}`]),
       ]),
-      ...this.#registry.workloads.flatMap(({ name }) =>
-        (plan[workloadKey(name)] ?? null) === null ? [] : [`workload ${name}`],
-      ),
+      ...this.#registry.workloads.flatMap(({ name }) => ((plan[name] ?? null) === null ? [] : [`workload ${name}`])),
       ...phases.flatMap(({ mix }) => Object.keys(mix).map((name) => `operation ${name}`)),
       ...(watchFrom === "next" ? [] : [`watch from ${watchFrom === "oldest" ? watchFrom : "future"}`]),
       ...(progressEveryMs === null ? [] : ["progress requests"]),
