@@ -53,7 +53,7 @@ export function sharedPlan(text: string): { readonly text: string; readonly supp
   const document = parseDocument(text);
   const original: Plan = document.toJS();
   const redacted = redact(original);
-  const apps = redacted.apps?.map((app, i) => {
+  const apps = appsOf(redacted)?.map((app, i) => {
     const { env = {}, passEnv = [] } = app;
     const stays = (name: string, value = ""): boolean =>
       PLACEHOLDER.test(value) || (isOrdinary(value) && secretOf(name, value) === null && !passEnv.includes(name));
@@ -62,7 +62,7 @@ export function sharedPlan(text: string): { readonly text: string; readonly supp
     const kept = Object.entries(env).filter(([name]) => !moved.includes(name));
     return { ...app, env: Object.fromEntries(kept), passEnv: [...new Set([...passEnv, ...moved])] };
   });
-  const shared = { ...redacted, apps };
+  const shared = { ...redacted, ...(apps && { apps }) };
   for (const [key, value] of Object.entries(shared))
     if (!isDeepStrictEqual(value, original[key]))
       document.set(key, document.createNode(value, { aliasDuplicateObjects: false }));
@@ -79,15 +79,19 @@ export function sharedPlan(text: string): { readonly text: string; readonly supp
 
 /** Takes each variable of an application that was withheld from `environment`, if that has it. */
 export function withSuppliedVariables(plan: Plan, environment: NodeJS.ProcessEnv): Plan {
-  if (plan.apps === undefined) return plan;
-  const apps = plan.apps.map((app) => {
+  const apps = appsOf(plan)?.map((app) => {
     const supplied = withheldVariables(app).filter((name) => typeof environment[name] === "string");
     return {
       ...app,
       env: { ...app.env, ...Object.fromEntries(supplied.map((name) => [name, environment[name] as string])) },
     };
   });
-  return { ...plan, apps };
+  return apps === undefined ? plan : { ...plan, apps };
+}
+
+/** In the text of a run up to 0.10.0, `apps` may instead be the settings of a plugin's workload. */
+function appsOf({ apps }: Plan): Plan["apps"] {
+  return Array.isArray(apps) ? apps : undefined;
 }
 
 function withheldVariables({ env = {} }: Partial<App>): readonly string[] {

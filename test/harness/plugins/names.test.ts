@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { parse } from "yaml";
 import { z } from "zod";
 import { faultsSchema } from "../../../src/harness/plan/faults.ts";
 import { withPlugin } from "../../../src/harness/plugins/plugin.ts";
@@ -71,11 +72,15 @@ test("a stored plan keeps a plugin's settings, and none of them is taken for fau
   assert.deepEqual(plan.faults[0].fault, { kind: "cut-link", as: "silence" });
 });
 
-test("the report of a run whose plugin had built-in names can be written", async (t) => {
+test("the report and the pack of a run whose plugin had built-in names can be written", async (t) => {
   const folder = storedRun(t);
   const { code, stderr } = await faultlineInProcess("report", folder);
   assert.equal(code, 0, stderr);
   assert.match(readFileSync(join(folder, "report.html"), "utf8"), /cut-link-silence/);
+
+  const packed = await faultlineInProcess("pack", folder, "--out", join(folder, "pack.yaml"));
+  assert.equal(packed.code, 0, packed.stderr);
+  assert.deepEqual(parse(readFileSync(join(folder, "pack.yaml"), "utf8")).apps, { count: 1 });
 });
 
 test("a built-in check does not stand in for the plugin's check of a stored run", async (t) => {
