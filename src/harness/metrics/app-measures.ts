@@ -4,11 +4,12 @@ import { sum } from "../../base/sum.ts";
 import type { AppIntervalSummary, InstanceSummary, LongestWait } from "../model/app-samples.ts";
 import { formatCount, formatRoughDuration, plural } from "../model/format.ts";
 import { percentileOf } from "../model/metric.ts";
+import type { Samples } from "../model/samples.ts";
 import type { Measure } from "./measure.ts";
 import { rankOf, samplesNeeded } from "./percentiles.ts";
 import { shareOf } from "./readings.ts";
 import type { Scope } from "./scopes.ts";
-import { callFailuresFirst, callOutagesFirst, viewLagPeriods } from "./worst-periods.ts";
+import { callPeriods, viewLagPeriods } from "./worst-periods.ts";
 
 /** No other subject has these measures, because an application may be named like one, such as `request` or `put`. */
 export type AppMeasureName =
@@ -43,7 +44,7 @@ const OF_CALLS = {
   whyIncomplete: (scope: Scope) => unseenText(scope) ?? silenceText(scope),
   whyUnknown: hiddenText,
   revision: 2,
-  worstPeriods: callFailuresFirst,
+  worstPeriods: (samples: Samples, app: string) => callPeriods(samples, app, true),
   chart: "calls",
 } as const;
 const NO_CALL = "no call of the application ended in a success or an error";
@@ -111,12 +112,12 @@ export const APP_MEASURES: Readonly<Record<AppMeasureName, Measure>> = {
       (scope.app && callsIn(scope.app) === 0 ? NO_CALL : null),
     whyNoValue: () => NO_CALL,
     isEpisode: true,
-    worstPeriods: callOutagesFirst,
+    worstPeriods: callPeriods,
     chart: "call-outage",
   },
   "call-p50": callLatency("p50", "median call latency"),
   "call-p99": callLatency("p99", "p99 call latency"),
-  "call-max": { ...callLatency("max", "max call latency"), ...LONGEST, worstPeriods: callOutagesFirst },
+  "call-max": { ...callLatency("max", "max call latency"), ...LONGEST, worstPeriods: callPeriods },
   "view-lag": {
     ...OF_APP,
     ...LONGEST,

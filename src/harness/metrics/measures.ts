@@ -97,6 +97,7 @@ const SIZE = {
   isComparable: true,
   ifUnmeasured: UNREPORTED,
 } as const;
+const EPISODE = { aggregation: "maximum", overRuns: "worst", isEpisode: true } as const;
 const WAIT_AFTER_HEAL = { isEpisode: true, isWait: true, isAfterHeal: true } as const;
 const LATENCY = {
   ...TIME,
@@ -108,35 +109,30 @@ const LATENCY = {
   chart: "latency",
   whyLowerBound: missingEventsText,
 } as const;
+const OF_CLUSTER = { subjects: ["cluster"], better: "lower", overRuns: "worst" } as const;
 const TERMS = {
+  ...OF_CLUSTER,
   unit: "count",
-  better: "lower",
   aggregation: "sum",
-  subjects: ["cluster"],
   isTimed: true,
   isIncident: true,
-  overRuns: "worst",
   ifUnmeasured: UNREPORTED,
 } as const;
 
 const WORST_OF_RUN = {
+  ...OF_CLUSTER,
   unit: "ns",
-  better: "lower",
   aggregation: "maximum",
-  subjects: ["cluster"],
   only: "run",
   isTimed: true,
   onlyIfNamed: true,
-  overRuns: "worst",
 } as const;
 const OF_LEASES = { isPlanned: ({ plan }: PlannedScope) => holdsLeases(plan), needs: "the workload `leases`" } as const;
 
 const OF_RESTORE = {
-  better: "lower",
+  ...OF_CLUSTER,
   aggregation: "single value",
-  subjects: ["cluster"],
   only: "run",
-  overRuns: "worst",
   isPlanned: ({ plan }: PlannedScope) => hasRestore(plan),
 } as const;
 
@@ -220,16 +216,14 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     ...TIME,
     // Without a schedule, a gap between two successes may be the client's own pause.
     subjects: ["request", "class"],
+    ...EPISODE,
     label: "outage",
     definition:
       "The longest time in which none of the subject's requests succeeded, and one failed, was dropped or waited long. A success through any member ends it, unless the subject names a member or a site. It counts in full in every interval that it overlaps. Phases without such requests and idle steps of a ramp do not count, but the wait for a restore does. Open loops only.",
-    aggregation: "maximum",
     revision: 2,
     // Leaving out idle steps has changed no outage of a plan that has none.
     isRevisedFor: ({ phases }) => phases.some((phase) => scheduledTime(phase, 0) !== null),
-    overRuns: "worst",
     isOutage: true,
-    isEpisode: true,
     isWait: true,
     countsRefusals: true,
     isPlanned: ({ phases }) => phases.some(({ loop }) => loop.kind === "open"),
@@ -243,13 +237,11 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
   staleness: {
     ...TIME,
     ...OF_SERIALIZABLE_READS,
+    ...EPISODE,
     label: "revision staleness",
     definition:
       "The longest time for which a newer revision of the store had been acknowledged when a read started. The key that was read need not have changed.",
-    aggregation: "maximum",
-    overRuns: "worst",
     read: (scope) => readStaleness(scope, "worstNs", (values) => Math.max(...values)),
-    isEpisode: true,
   },
   outdated: {
     ...OF_SERIALIZABLE_READS,
@@ -263,12 +255,10 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
   age: {
     ...TIME,
     ...OF_SERIALIZABLE_READS,
+    ...EPISODE,
     label: "max value age",
     definition: "The longest time for which a value had been outdated when a read that returned it started.",
-    aggregation: "maximum",
-    overRuns: "worst",
     read: (scope) => readStaleness(scope, "worstAgeNs", (values) => Math.max(...values)),
-    isEpisode: true,
   },
   cpu: {
     ...CPU,
@@ -458,20 +448,18 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
   },
   failover: {
     ...TIME,
+    ...EPISODE,
     label: "failover",
     definition:
       "The longest time that an application took to get a new holder of its lock or leadership. A lock that was idle between two holds had no failover.",
     revision: 2,
-    aggregation: "maximum",
     subjects: ["application"],
     only: "run",
-    overRuns: "worst",
     ...needing("leads"),
     read: ({ run, what }) => {
       const failovers = run.failovers?.find(({ app }) => app === what);
       return failovers && { value: failovers.maxNs, samples: failovers.count };
     },
-    isEpisode: true,
     ifUnmeasured: "the application got no new holder in this run",
   },
   ...APP_MEASURES,

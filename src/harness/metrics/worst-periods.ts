@@ -23,20 +23,12 @@ export function viewLagPeriods(samples: Samples, app: string): readonly Span[] {
   return longestFirst(periodsOf(samples, app).flatMap(({ lags }) => lags));
 }
 
-export function callOutagesFirst(samples: Samples, app: string): readonly Span[] {
-  return callIncidents(samples, app).flat();
-}
-
-export function callFailuresFirst(samples: Samples, app: string): readonly Span[] {
-  return callIncidents(samples, app).toReversed().flat();
-}
-
-function callIncidents(samples: Samples, app: string): readonly [outages: readonly Span[], failures: readonly Span[]] {
+/** The outages, and then the failures. `failuresFirst` reverses that for a measure that is no wait. */
+export function callPeriods(samples: Samples, app: string, failuresFirst = false): readonly Span[] {
   const periods = periodsOf(samples, app);
-  return [
-    longestFirst(periods.flatMap(({ outages }) => outages)),
-    periods.flatMap(({ failures }) => failures).sort((a, b) => b.count - a.count),
-  ];
+  const outages = longestFirst(periods.flatMap((one) => one.outages));
+  const failures = periods.flatMap((one) => one.failures).sort((a, b) => b.count - a.count);
+  return failuresFirst ? [...failures, ...outages] : [...outages, ...failures];
 }
 
 function periodsOf({ applications = [] }: Samples, name: string): AppSummary["periods"] {

@@ -102,7 +102,7 @@ function logMarginOf([a, b]: RunPair, { what, where, measure }: MetricName, row:
   if (readBatch === undefined || isWorkloadSubject(what)) return null;
   const [inA, inB] = [bucketsOf(a, where, what), bucketsOf(b, where, what)];
   const count = Math.min(BATCHES_MAX, inA.length, inB.length);
-  const valueIn = (run: PairedRun, all: Buckets, i: number, requests: string): number | null => {
+  const valueIn = (run: PairedRun, all: readonly TimeBucket[], i: number, requests: string): number | null => {
     const buckets = all.slice(Math.floor((i * all.length) / count), Math.floor(((i + 1) * all.length) / count));
     const read = readBatch(batchOf(run, buckets, requests), measure) ?? Number.NaN;
     // A batch without errors would have no ratio to one with errors.
@@ -123,9 +123,7 @@ function logMarginOf([a, b]: RunPair, { what, where, measure }: MetricName, row:
   return largest(OPERATION_CLASSES.map((name) => marginIn(name) ?? undefined)) ?? null;
 }
 
-type Buckets = readonly TimeBucket[];
-
-function bucketsOf({ intervals, timeline }: PairedRun, where: string, what: string): Buckets {
+function bucketsOf({ intervals, timeline }: PairedRun, where: string, what: string): readonly TimeBucket[] {
   const spans = new SpanIndex(intervals.filter(({ name }) => where === WHOLE_RUN || name === where));
   const isClass = OPERATION_CLASSES.some((name) => name === what);
   return timeline.buckets.filter(
@@ -135,7 +133,7 @@ function bucketsOf({ intervals, timeline }: PairedRun, where: string, what: stri
   );
 }
 
-function batchOf({ server }: PairedRun, buckets: Buckets, what: string): Batch {
+function batchOf({ server }: PairedRun, buckets: readonly TimeBucket[], what: string): Batch {
   const summaries = buckets.flatMap(({ classes }) =>
     Object.entries(classes).flatMap(([name, one]): BucketSummary[] =>
       what === "request" || what === name ? [one] : [],

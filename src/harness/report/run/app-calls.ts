@@ -21,7 +21,7 @@ const ROWS_OPEN = 8;
 
 /** The id of the chart that shows an application's metric. Undefined if only the timeline does. */
 export function appPlotId({ what, measure }: Pick<MetricName, "what" | "measure">): string | undefined {
-  const chart = Object.hasOwn(APP_MEASURES, measure) ? APP_MEASURES[measure as AppMeasureName].chart : undefined;
+  const { chart } = APP_MEASURES[measure as AppMeasureName] ?? {};
   return chart && `app-${what}-${chart}`;
 }
 
