@@ -49,7 +49,7 @@ async function diagnose(reportsDir: string): Promise<DoctorReport> {
   };
 }
 
-function diagnosisText({ faultlineVersion, platform, ready, findings }: DoctorReport): string {
+export function diagnosisText({ faultlineVersion, platform, ready, findings }: DoctorReport): string {
   const stateWidth = Math.max(...findings.map(({ state }) => state.length));
   const nameWidth = Math.max(...findings.map(({ name }) => widthOf(name)));
   const indent = " ".repeat(stateWidth + nameWidth + 4);

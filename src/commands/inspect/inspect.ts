@@ -39,7 +39,7 @@ async function inspected(path: string): Promise<Inspection> {
   }
 }
 
-function textOf(inspection: Inspection): string {
+export function textOf(inspection: Inspection): string {
   const { cluster, member, segments, records, snapshots } = inspection;
   const lines = [member === null ? "no WAL" : `member ${member} of cluster ${cluster}`];
   for (const { file, firstIndex, bytes } of segments) {

@@ -205,7 +205,7 @@ function clear(folder: string, keepsLogs: boolean, { keep, log }: ManagedCluster
   if (keepsLogs) log(`the logs are kept in ${join(folder, RUN_FILES.logs)}`);
 }
 
-function exitText({ member, code, signal, crashed }: MemberExit, logs: string): string {
+export function exitText({ member, code, signal, crashed }: MemberExit, logs: string): string {
   const how = signal === null ? `exited with code ${code}` : `was terminated by ${signal}`;
   const next = crashed ? `it crashed and stays down; see ${join(logs, `${member}.log`)}` : "restarting it";
   return `${member} ${how}: ${next}`;

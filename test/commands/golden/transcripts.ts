@@ -10,6 +10,8 @@ import { PACKAGE_FOLDER } from "../../../src/harness/host/package.ts";
 import type { ResultDocument } from "../../../src/harness/report/document/result.ts";
 import { faultlineInProcess, printedBy } from "../../support/in-process.ts";
 import { temporaryFolder } from "../../support/resources.ts";
+import { messages } from "./messages.ts";
+import { refusals } from "./refusals.ts";
 import { RESULTS } from "./results.ts";
 import { SCREENS } from "./screens.ts";
 
@@ -23,7 +25,14 @@ const COMMAND_LINES: Readonly<Record<string, readonly string[]>> = {
   conformance: ["conformance --list --only delete"],
 };
 
-export const GOLDEN_NAMES: readonly string[] = Object.keys({ ...RESULTS, ...SCREENS, ...COMMAND_LINES });
+/** The golden files whose parts are ready to print. */
+const TEXTS: Readonly<Record<string, () => readonly string[] | Promise<readonly string[]>>> = {
+  ...SCREENS,
+  refusals,
+  messages,
+};
+
+export const GOLDEN_NAMES: readonly string[] = Object.keys({ ...RESULTS, ...TEXTS, ...COMMAND_LINES });
 
 export function goldenFile(name: string): string {
   return `test/commands/golden/${name}.txt`;
@@ -34,7 +43,7 @@ export async function transcriptOf(name: string): Promise<string> {
   process.env["NO_COLOR"] = "1";
   delete process.env["GITHUB_ACTIONS"];
   process.env["FAULTLINE_PROGRAM"] = "faultline";
-  const parts = [...(SCREENS[name]?.() ?? [])];
+  const parts = [...((await TEXTS[name]?.()) ?? [])];
   for (const [title, result] of Object.entries(RESULTS[name] ?? {}))
     parts.push(`=== ${title}\n${await published(await result())}`);
   for (const line of COMMAND_LINES[name] ?? []) {

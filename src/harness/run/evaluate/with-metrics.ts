@@ -102,7 +102,7 @@ function topologyWarnings({ environment: { roundTrips = [], path } }: Samples): 
 }
 
 /** This is no violation, because a leader that holds a lease may answer alone. The checks find the stale reads. */
-function quorumlessReadWarnings({ quorumlessReads }: Samples): readonly Evidence[] {
+export function quorumlessReadWarnings({ quorumlessReads }: Samples): readonly Evidence[] {
   if (quorumlessReads === undefined) return [];
   const { count, reads, fastest } = quorumlessReads;
   const summary =

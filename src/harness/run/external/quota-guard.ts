@@ -196,7 +196,7 @@ async function inspect(
   return { endpoint, probe, source, space, reportedBytes: status.quotaBytes ?? readings.metrics.quotaBytes };
 }
 
-function unknownQuotaText(totalBytes: number): string {
+export function unknownQuotaText(totalBytes: number): string {
   const amount = Number.isFinite(totalBytes) ? `up to ${formatBytes(totalBytes)}` : "an unknown amount";
   return `the cluster does not report its quota, and the load may write ${amount}, which could leave it read-only; pass --quota SIZE, or --quota none if it has no quota`;
 }
