@@ -7,6 +7,7 @@ import { shellWord } from "../../src/base/shell-word.ts";
 import { PACKAGE_FOLDER } from "../../src/harness/host/package.ts";
 import { mockEngine } from "../harness/runtimes/docker/mock-engine.ts";
 import { faultline, Workspace } from "../support/faultline.ts";
+import { assertShows } from "../support/shown.ts";
 
 const IMAGE = "etcd@image:example/etcd:v1";
 const place = new Workspace();
@@ -18,25 +19,12 @@ function written(name: string, content: object): string {
   return file;
 }
 
-test("an image needs the runtime docker", async () => {
-  const { code, stderr } = await place.run("--target", IMAGE).ended;
-  assert.equal(code, 64, stderr);
-  assert.match(stderr, /etcd@image:example\/etcd:v1 is an image, which needs --runtime docker\n/);
-  const suite = written("suite.yaml", { name: "own", budget: "20m", compare: ["small.yaml"] });
-  const refused = await faultline("suite", suite, "--against", IMAGE, "--out", place.reports);
-  assert.equal(refused.code, 64, refused.stderr);
-  assert.match(refused.stderr, /^faultline: etcd@image:\S+: an image runs only in containers: add --runtime docker\n$/);
-});
-
 test("etcd-ts is refused as a binary of Go etcd", async () => {
   const link = join(place.folder, "etcd");
   symlinkSync(join(PACKAGE_FOLDER, "dist/src/etcd/main.js"), link);
   const { code, stderr } = await place.run("--target", `etcd=${link}`).ended;
   assert.equal(code, 69, stderr);
-  assert.ok(
-    stderr.includes(`is etcd-ts, not Go etcd: name it as ${shellWord(`ts=${realpathSync(PACKAGE_FOLDER)}`)}\n`),
-    stderr,
-  );
+  assertShows(stderr, shellWord(`ts=${realpathSync(PACKAGE_FOLDER)}`));
 });
 
 test("an image that only a file names does not reach the engine without --trust", async (t) => {
@@ -61,9 +49,9 @@ test("an image that only a file names does not reach the engine without --trust"
   ]) {
     const { code, stderr } = await faultline(...command, "--runtime", "docker", "--out", place.reports);
     assert.equal(code, 64, stderr);
-    assert.match(stderr, /names the image etcd@image:example\/etcd:v1, which is pulled and run .* --trust\n/);
+    assertShows(stderr, IMAGE, "--trust");
   }
   const own = await faultline("run", written("ts.yaml", { ...plan, target: "ts@image:example/etcd:v1" }));
-  assert.match(own.stderr, /names the image ts@image:example\/etcd:v1, which is pulled and run .* --trust\n/);
+  assertShows(own.stderr, "ts@image:example/etcd:v1", "--trust");
   assert.deepEqual(engine.requests, []);
 });

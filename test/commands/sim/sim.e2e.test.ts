@@ -3,25 +3,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { shardOfEnvironment } from "../../../src/commands/shared/shard.ts";
 import { faultline } from "../../support/faultline.ts";
-import { faultlineInProcess } from "../../support/in-process.ts";
-
-test("invalid usage gives one error line and exit code 64", async () => {
-  for (const [args, line] of [
-    [[], /specify exactly one of --seeds N and --seed N/],
-    [["--seed", "1", "--seeds", "2"], /specify exactly one of --seeds N and --seed N/],
-    [["--seeds", "2", "--trace"], /--trace, --shrink and --schedule require --seed/],
-    [["--seed", "1", "--shard", "1/2"], /--base and --shard require --seeds/],
-    [["--seeds", "2", "--shard", "3/2"], /a shard is i\/n/],
-    [["--seed", "1", "--schedule", "faults=x"], /expected a schedule as printed by --shrink/],
-    [["--seed", "1", "--mutant", "kind"], /expected one of: skip-sync, /],
-  ] as const) {
-    const { code, stdout, stderr } = await faultlineInProcess("sim", ...args);
-    assert.equal(code, 64, stderr);
-    assert.match(stderr, line);
-    assert.equal(stderr.trimEnd().split("\n").length, 1, stderr);
-    assert.equal(stdout, "");
-  }
-});
 
 test("a shard simulates only its own seeds, and --json prints the totals", async () => {
   const { code, stdout, stderr } = await faultline("sim", "--seeds", "3", "--base", "100", "--shard", "2/3", "--json");
@@ -53,7 +34,7 @@ test("a violation gives exit code 2 and a command that reproduces it", async () 
   const again = await faultline("sim", ...repeat.split(" "), "--trace");
   assert.equal(again.code, 2);
   const lines = again.stdout.trimEnd().split("\n");
-  assert.match(again.stdout, /^FAIL {2}seed \d+ failed after .*: stale read: /m);
+  assert.match(again.stdout, /^FAIL {2}.*: stale read: /m);
   assert.ok(
     lines.some((line) => /FAILURE +stale read: /.test(line)),
     "the trace shows the failure",

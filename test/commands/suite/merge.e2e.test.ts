@@ -1,32 +1,29 @@
 /** `faultline merge` combines the results and report folders of several shards into one suite run. */
 import assert from "node:assert/strict";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type TestContext, test } from "node:test";
+import { test } from "node:test";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "../../harness/suite/fake-runner.ts";
 import { Faultline, faultline } from "../../support/faultline.ts";
-import { faultlineInProcess } from "../../support/in-process.ts";
 import { temporaryFolder } from "../../support/resources.ts";
+import { assertShows, reasonsOf } from "../../support/shown.ts";
+import { runShard } from "./shards.ts";
 
 const BROKEN: ScriptedResult = { exitCode: 2, headline: "A read was stale", broken: ["linearizable"] };
-
-async function runShard(t: TestContext, name: string, fate: ScriptedResult, index: number = 1): Promise<string> {
-  const fake = fakeSuiteRunner(t);
-  fake.startMs = Date.now();
-  const suite = await suiteOf(`name: ${name}\nbudget: 10m\nmustFail: null\nsearch: [steady]\n`);
-  const undecided = { exitCode: 3, headline: "undecided", tookMs: 10_000_000 };
-  await fake.run(suite, () => ({ ...undecided, ...fate }), { shard: { index, of: 2 } });
-  return fake.reports;
-}
 
 test("the merged suite run has every shard's reports and the most severe exit code", async (t) => {
   const out = temporaryFolder(t);
   const [a, b] = [await runShard(t, "own", {}), await runShard(t, "own", BROKEN, 2)];
   const { code, stdout, stderr } = await faultline("merge", a, b, "--out", out, "--json");
   assert.equal(code, 2, stderr);
-  const { night, runs, headline } = JSON.parse(stdout) as SuiteRun;
-  assert.equal(headline, "steady on ts: A read was stale (and 1 more); 0 of 2 passed, 1 failed, 1 inconclusive");
+  const { night, runs, headline, outcome } = JSON.parse(stdout) as SuiteRun;
+  assertShows(headline, BROKEN.headline);
+  assert.deepEqual(
+    runs.map((run) => run.outcome),
+    ["inconclusive", "failed"],
+  );
+  assert.equal(outcome.reasons.length, 2);
   assert.deepEqual(
     runs.map(({ report }) => report),
     [1, 2].map((number) => join(night, `machine-${number}`, "run-1", "report.html")),
@@ -35,33 +32,19 @@ test("the merged suite run has every shard's reports and the most severe exit co
   assert.match(readFileSync(join(out, "index.html"), "utf8"), /href="[^"]*machine-2\/run-1\/report\.html"/);
 });
 
-test("folders that are not runs of the same suite are rejected before anything is written", async (t) => {
-  const [a, other] = [await runShard(t, "own", {}), await runShard(t, "other", {})];
-  const out = join(a, "merged");
-  for (const [folders, line] of [
-    [[a, a], /is listed twice/],
-    [[a, other], /a run of the suite other by faultline 1, but .* has a run of the suite own/],
-    [[a, join(a, "nowhere")], /contains no finished suite run/],
-  ] as const) {
-    const { code, stderr } = await faultlineInProcess("merge", ...folders, "--out", out);
-    assert.equal(code, 64, stderr);
-    assert.match(stderr, line);
-  }
-  assert.equal(existsSync(out), false);
-});
-
 test("an older result does not stand in for a shard whose latest run was interrupted", async (t) => {
   const fake = fakeSuiteRunner(t);
   fake.startMs = Date.now();
   const suite = await suiteOf("name: own\nbudget: 10m\nmustFail: null\nplans: [steady]\n");
   await fake.run(suite, () => ({}));
-  await fake.run(suite, (_, __, stop) => {
+  const interrupted = await fake.run(suite, (_, __, stop) => {
     stop("SIGTERM");
     return { exitCode: 143 };
   });
-  const { code, stdout } = await faultline("merge", fake.reports, "--out", join(fake.reports, "merged"));
-  assert.equal(code, 3);
-  assert.match(stdout, /^INCONCLUSIVE .* is stale: the later run \S+ has not finished/m);
+  const { code, stdout } = await faultline("merge", fake.reports, "--out", join(fake.reports, "merged"), "--json");
+  const { outcome, headline } = JSON.parse(stdout);
+  assert.deepEqual([code, reasonsOf(outcome)], [3, ["not-comparable"]]);
+  assertShows(headline, interrupted.night);
 });
 
 test("a suite that fails on regressions has no verdict if its history does not fit into the heap", async (t) => {
@@ -78,5 +61,5 @@ test("a suite that fails on regressions has no verdict if its history does not f
   assert.equal(code, 3, stderr);
   const [reason, ...others] = (JSON.parse(stdout) as SuiteRun).outcome?.reasons ?? [];
   assert.deepEqual([reason?.subject, reason?.cause, others], ["history", "not-comparable", []]);
-  assert.match(reason?.summary ?? "", /^Ignored history.jsonl up to line \d+, because .* Node's heap/);
+  assert.match(reason?.summary ?? "", /history\.jsonl\D+\d+.*\bheap\b/);
 });

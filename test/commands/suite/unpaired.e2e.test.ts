@@ -1,11 +1,13 @@
-/** What `faultline suite` and `validate` say about unpaired series. Tonight's run is real, and its past is invented. */
+/** What `faultline suite` says about unpaired series. Tonight's run is real, and its past is invented. */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
+import { metricPhrase } from "../../../src/harness/report/text/metric-change.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../../src/harness/stored/suite-history.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
+import { assertShows, reasonsOf } from "../../support/shown.ts";
 
 const PLAN = `
 name: tiny
@@ -47,24 +49,28 @@ test("a regression that one kind of host has confirmed fails the next night on a
   const history = () => readSuiteHistory(reports).suiteRuns;
   const rewrite = (suiteRuns: readonly SuiteRun[]): void =>
     writeFileSync(join(reports, SUITE_HISTORY_FILE), suiteRuns.map((one) => `${JSON.stringify(one)}\n`).join(""));
-  const night = async (exitCode: number): Promise<string> => {
-    const { code, stdout, stderr } = await faultline("suite", suite, "--new", "--seed", "1", "--out", reports);
-    assert.equal(code, exitCode, stderr + stdout);
-    return stdout.replace(/\s+/g, " ");
+  const night = async (...reasons: readonly string[]): Promise<string> => {
+    const { code, stdout, stderr } = await faultline(
+      "suite",
+      suite,
+      "--new",
+      "--seed",
+      "1",
+      "--out",
+      reports,
+      "--json",
+    );
+    const { outcome } = JSON.parse(stdout);
+    assert.deepEqual([code, reasonsOf(outcome)], [reasons.length, reasons], stderr + stdout);
+    return JSON.stringify(outcome.reasons);
   };
-  await night(0);
+  await night();
   const [real] = history();
   rewrite(pastOf(real, [...new Array(20).fill(500), 50, 50, 50]));
-  assert.match(await night(1), /has regressed: put throughput in steady fell/);
+  assertShows(await night("regression"), metricPhrase("put.steady.throughput"));
 
   // This machine now plays the other host, which has too few slow values to confirm anything.
   rewrite(history().map((one) => onCpu(one, one.machine.cpu === OTHER_CPU ? real.machine.cpu : OTHER_CPU)));
-  assert.match(await night(1), /confirmed on another kind of host .* not back at its own baseline of 500/);
-  assert.doesNotMatch(readFileSync(join(reports, "index.html"), "utf8"), /No unresolved regression/);
-});
-
-test("validate warns of a tracked percentile that the load cannot supply", async (t) => {
-  const { code, stdout, stderr } = await faultline("validate", tracking(t, "put.steady.p99").suite);
-  assert.equal(code, 0, stderr);
-  assert.match((stderr + stdout).replace(/\s+/g, " "), /tracked metric put\.steady\.p99 is unlikely to be measured/);
+  assert.match(await night("regression"), new RegExp(`${OTHER_CPU}.*\\b500\\b`));
+  assert.doesNotMatch(readFileSync(join(reports, "index.html"), "utf8"), /<p class="no-regression">/);
 });

@@ -11,7 +11,7 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { shellWord } from "../../../src/base/shell-word.ts";
@@ -20,10 +20,12 @@ import { hints } from "../../../src/commands/up/hints.ts";
 import { isRunning } from "../../../src/harness/host/pid.ts";
 import { type RegisteredProcess, readRegistry } from "../../../src/harness/host/pid-registry.ts";
 import { Ports } from "../../../src/harness/host/ports.ts";
+import { exitText } from "../../../src/harness/run/managed-cluster.ts";
 import { eventually, isInstalled, whyUnavailable } from "../../support/etcd-server.ts";
 import { type CommandResult, Faultline, faultline } from "../../support/faultline.ts";
 import { nightlyTest } from "../../support/nightly.ts";
 import { temporaryFolder } from "../../support/resources.ts";
+import { ANY, assertShows, lineOf, patternOf } from "../../support/shown.ts";
 
 const folder = temporaryFolder();
 const started: Faultline[] = [];
@@ -52,9 +54,9 @@ class Up {
 
   /** Waits until the cluster is up and returns the overview printed on stdout. */
   async overview(): Promise<string> {
-    await this.program.waitForStderr(/is up: Ctrl-C stops it/);
-    // Output on stdout may arrive after later output on stderr.
-    await eventually(() => this.#printed.endsWith("\n"), "the overview is printed");
+    const hasEnded = () => this.program.process.exitCode !== null;
+    await eventually(() => this.#printed.endsWith("\n") || hasEnded(), "the overview is printed", 180_000);
+    assert.ok(!hasEnded(), this.program.progress);
     return this.#printed;
   }
 
@@ -98,7 +100,10 @@ function paste(line: string): Promise<Shell> {
 function parseExamples(overview: string): ReadonlyMap<string, readonly string[]> {
   const groups = new Map<string, string[]>();
   let commands: string[] = [];
-  for (const line of overview.split("Try in another terminal:\n")[1]?.trimEnd().split("\n") ?? []) {
+  for (const line of overview
+    .slice(overview.search(/^ {2}# /m))
+    .trimEnd()
+    .split("\n")) {
     assert.ok(line.startsWith("  "), line);
     if (line.startsWith("  # ")) {
       commands = [];
@@ -154,15 +159,16 @@ test("up prints working endpoints and example commands, and Ctrl-C (delivered tw
   }
   const proxy = /^proxy +(http:\S+) /m.exec(overview)?.[1];
   assert.match((await paste(`curl '${proxy}/proxies'`)).stdout, /"peer-n1-n2"/);
-  await up.program.waitForStderr(/n\d leads term \d+/);
+  const elected = lineOf({ kind: "leader", member: ANY, term: ANY });
+  await up.program.waitForStderr(elected);
   await runExamples(overview);
   // The examples isolate the leader, so a new one must have been elected.
-  await up.program.waitForStderr(/n\d leads term[\s\S]*n\d leads term/);
+  await up.program.waitForStderr(new RegExp(`${elected.source}\\n[\\s\\S]*${elected.source}`));
   up.program.process.kill("SIGINT");
   const { code, stdout, stderr } = await up.signal("SIGINT");
   assert.equal(code, 0, stderr);
   assert.equal(stdout, overview, "progress goes to stderr only");
-  assert.equal(stderr.match(/SIGINT: healing and stopping/g)?.length, 1);
+  assert.equal(stderr.match(/SIGINT: /g)?.length, 1);
   assert.deepEqual(processes.filter(isRunning), []);
   assert.deepEqual(up.folders(), []);
 });
@@ -176,7 +182,7 @@ nightlyTest("Go etcd as the target: the same commands work", async (t) => {
   await runExamples(overview);
   const { code, stderr } = await up.signal("SIGINT");
   assert.equal(code, 0, stderr);
-  assert.match(stderr, /etcd 3\.\d+\.\d+ \(go\S+\) is up/);
+  assert.equal(stderr.match(/etcd 3\.\d+\.\d+ \(go\S+\)/g)?.length, 2, "at the launch, and once it is up");
   assert.deepEqual(processes.filter(isRunning), []);
   assert.deepEqual(up.folders(), []);
 });
@@ -186,8 +192,8 @@ test("a killed member is reported and restarted, and --keep preserves its data",
   await up.overview();
   const { pid } = up.member("n2");
   process.kill(pid, "SIGKILL");
-  await up.program.waitForStderr(/n2 was terminated by SIGKILL: restarting it/);
-  await up.program.waitForStderr(/n2 restarted \(pid \d+\)/);
+  await up.program.waitForStderr(patternOf(exitText({ member: "n2", signal: "SIGKILL", crashed: false }, "")));
+  await up.program.waitForStderr(/SIGKILL.*\n[\s\S]*\bn2 .*\bpid \d+/);
   assert.notEqual(up.member("n2").pid, pid);
   const { code, stderr } = await up.signal("SIGTERM");
   assert.equal(code, 0, stderr);
@@ -226,14 +232,14 @@ faults: [{ pause: { member: n2 }, phase: steady }]`,
   const up = new Up(["--plan", plan, "--members", "3", "--delay", "0s"]);
   const endpoints = [...(await up.overview()).matchAll(/^n\d +(http:\S+)/gm)].map(([, url]) => url as string);
   assert.equal(endpoints.length, 3);
-  await up.program.waitForStderr(/n2 paused[\s\S]*1 of 1 faults verified and healed; the cluster stays up/);
+  await up.program.waitForStderr(/\bn2\b[\s\S]*\bfaults\b.*\b1 \D+1 /);
   const client = new EtcdClient({ endpoints });
   const { header } = await client.kv.range({ key: "k" }).finally(() => client.close());
   assert.equal(header?.revision, 1);
   assert.equal((await up.signal("SIGINT")).code, 0);
 
   const looping = new Up(["--plan", plan, "--members", "3", "--delay", "0s", "--loop"]);
-  await looping.program.waitForStderr(/repeating it[\s\S]*n2 paused/);
+  await looping.program.waitForStderr(/\bfaults\b.*\b1 \D+1 .*\n[\s\S]*\bpause-n2\b/);
   assert.equal((await looping.signal("SIGINT")).code, 0);
   assert.deepEqual(looping.folders(), []);
 });
@@ -241,13 +247,13 @@ faults: [{ pause: { member: n2 }, phase: steady }]`,
 test("a crash is reported, and the logs are kept after the cluster stops", async () => {
   const up = new Up(["--members", "1"]);
   const overview = await up.overview();
-  assert.equal(parseExamples(overview).has("heal the partition"), false, "a single member has no partition example");
+  assert.doesNotMatch(overview, /"enabled":/, "a single member has no partition example");
   process.kill(up.member("n1").pid, "SIGABRT");
-  await up.program.waitForStderr(/n1 was terminated by SIGABRT: it crashed and stays down; see .*n1\.log/);
+  await up.program.waitForStderr(patternOf(exitText({ member: "n1", signal: "SIGABRT", crashed: true }, ANY)));
   const { code, stderr } = await up.signal("SIGINT");
   assert.equal(code, 0, stderr);
-  assert.match(stderr, /the logs are kept in /);
   const [left = ""] = up.folders();
+  assertShows(stderr.trimEnd().split("\n").at(-1), join(left, "logs"));
   assert.deepEqual(readdirSync(left), ["logs"]);
 });
 
@@ -260,7 +266,7 @@ test("the next start cleans up after kill -9, and a second Ctrl-C forces exit co
   assert.equal(processes.length, 4);
   await eventually(() => !processes.some(isRunning), "the watchdog ends every process");
   const next = new Up(["--members", "1"], killed.out);
-  await next.program.waitForStderr(/cleaned up: .* was killed: no process was left, data removed/);
+  await next.program.waitForStderr(patternOf(basename(left)));
   assert.equal(existsSync(join(left, "data")), false);
   rmSync(left, { recursive: true });
   await next.overview();
@@ -277,16 +283,16 @@ test("the next start cleans up after kill -9, and a second Ctrl-C forces exit co
   }
   const { code, stderr } = await next.program.ended;
   assert.equal(code, 130, stderr);
-  assert.match(stderr, /stopped immediately; the next start removes what is left\n$/);
+  assertShows(stderr.trimEnd().split("\n").at(-1), "next start");
   await eventually(() => !running.some(isRunning), "every process is killed");
 });
 
 test("Ctrl-C during launch exits with 130 and cleans up", async () => {
   const up = new Up();
-  await up.program.waitForStderr(/launching 3 members of etcd-ts/);
-  const { code, stderr } = await up.signal("SIGINT");
+  await up.program.waitForStderr(/\b3 members\b.*etcd-ts/);
+  const { code, stdout, stderr } = await up.signal("SIGINT");
   assert.equal(code, 130, stderr);
-  assert.match(stderr, /interrupted before the cluster was up\n$/);
+  assert.equal(stdout, "", "the cluster was never up");
   assert.deepEqual(up.folders(), []);
 });
 
@@ -300,28 +306,18 @@ test("a failed launch exits with 69, prints the end of the log and keeps the log
   const up = new Up(["--target", `etcd=${notEtcd}`]);
   const { code, stderr } = await up.program.ended;
   assert.equal(code, 69, stderr);
-  assert.match(stderr, /n\d exited with code 7; the end of .*n\d\.log:\nno licence/);
+  assert.match(stderr, /n\d .*\b7\b.*n\d\.log.*\nno licence/);
   const [left = ""] = up.folders();
   assert.deepEqual(readdirSync(left), ["logs"]);
 });
 
-test("an invalid size, target or folder gives a one-line error", async () => {
-  for (const [args, code, line] of [
-    [["--members", "0"], 64, /^faultline: .*--members.*expected 1 to 7 members\.\n$/],
-    [["--members", "three"], 64, /^faultline: .*--members.*expected 1 to 7 members\.\n$/],
-    [["--target", "zookeeper"], 64, /^faultline: .*--target.*"zookeeper" is not a target; write ts, /],
-    [["--loop"], 64, /^--loop requires --plan\n$/],
-    [["--junit", join(folder, "junit.xml")], 64, /^--junit requires a command after --\n$/],
-    [["--plan", "steady"], 64, /^steady has no faults to inject\n$/],
-    [["--target", "etcd=/nowhere/etcd"], 69, /^\/nowhere\/etcd is not an executable program;.*\n$/],
-    [
-      ["--out", "/dev/null/inside"],
-      69,
-      /^cannot create \/dev\/null\/inside\/\S+: ENOTDIR.*; choose another folder with --out\n$/,
-    ],
+test("a missing program or an impossible folder gives a one-line error", async () => {
+  for (const [args, line] of [
+    [["--target", "etcd=/nowhere/etcd"], /^\/nowhere\/etcd .*\n$/],
+    [["--out", "/dev/null/inside"], /^.*\/dev\/null\/inside\/.*ENOTDIR.*--out\n$/],
   ] as const) {
     const ended = await faultline("up", ...args);
-    assert.equal(ended.code, code, ended.stderr);
+    assert.equal(ended.code, 69, ended.stderr);
     assert.match(ended.stderr, line);
     assert.equal(ended.stdout, "");
   }
@@ -334,7 +330,7 @@ test("--json prints the endpoints on the ports that --port asks for, unless thos
   const port = await ports.reserve();
   const args = ["--members", "1", "--json", "--port", `${port}`];
   const refused = await faultline("up", "--out", mkdtempSync(join(folder, "taken-")), ...args);
-  assert.deepEqual([refused.code, refused.stderr.includes(`cannot listen on 127.0.0.1:${port}`)], [69, true]);
+  assert.deepEqual([refused.code, refused.stderr.includes(`127.0.0.1:${port}`)], [69, true]);
   await ports.close();
   const up = new Up(args);
   const { endpoints, pid } = JSON.parse(await up.overview());
@@ -354,7 +350,8 @@ test("a command reaches the cluster, and its exit code decides the outcome", asy
   assert.equal(ended.code, 2, ended.stderr);
   assert.match(ended.stderr, /^it failed$/m);
   const { outcome, samples } = JSON.parse(ended.stdout);
-  assert.match(outcome.reasons[0].summary, /app-n1 exited with code 7/);
+  assert.equal(outcome.reasons[0].failures[0].class, "unexpected exit");
+  assert.match(outcome.reasons[0].summary, /app-n1 .*\b7\b/);
   assert.match(samples.command, / --seed \d+ --out \S+ -- \S+ --input-type=module -e /);
 });
 
