@@ -3,6 +3,7 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { type TestContext, test } from "node:test";
+import { sourceName } from "../../src/harness/model/outcome.ts";
 import { readSamples, readVerdict, writeSamples } from "../../src/harness/stored/run-files.ts";
 import { faultline, Workspace } from "../support/faultline.ts";
 
@@ -58,12 +59,13 @@ ${FAULTS}
     "app-exits": "unexpected exit",
     "app-verify": "failed verification",
   });
-  const { headline, silentPhases, checks } = readVerdict(folder);
+  const { headline, silentPhases, checks, outcome } = readVerdict(folder);
   deepEqual(silentPhases, []);
   ok(checks.some(({ situations }) => situations?.some(({ tests, arose }) => tests === "stepping down" && arose)));
-  ok(headline.startsWith("The application failed: "), headline);
+  const leading = checks.find(({ check }) => check === sourceName(outcome.reasons[0], "check"));
+  equal(leading?.subject, "application", headline);
   const exits = checks.find(({ check }) => check === "app-exits");
-  match(exits?.summary ?? "", /its last line was "<script>rude/);
+  match(exits?.summary ?? "", /"<script>rude/);
   deepEqual(
     readSamples(folder).failovers?.map(({ app }) => app),
     ["worker"],

@@ -25,6 +25,7 @@ import { FakeContext } from "../harness/run/series/series-context.ts";
 import { fakeSuiteRunner, suiteOf } from "../harness/suite/fake-runner.ts";
 import { FAULTLINE } from "../support/faultline.ts";
 import { temporaryFolder } from "../support/resources.ts";
+import { assertShows, shows } from "../support/shown.ts";
 
 const ok = (response: object) => ({ kind: "ok", response });
 const put = (key: string, value: string, revision: number) =>
@@ -62,27 +63,22 @@ test("every output of a pass says how many responses were undecided", async () =
 
   const folder = temporaryFolder();
   const markdown = join(folder, "summary.md");
-  const shown = /: linearizable\. 1 response could not be decided\./;
   const { status, stdout } = check({}, [...wrongError, ...reads], "--markdown", markdown);
   assert.equal(status, 0, stdout);
-  for (const text of [stdout, readFileSync(markdown, "utf8")]) assert.match(text, shown);
-
   const verdict = JSON.parse(check({}, [...wrongError, ...reads], "--json").stdout);
   const [{ summary, undecided }] = verdict.checks;
-  assert.deepEqual(
-    [summary, undecided],
-    ["20,002 operations on 2 keys (1 write of unknown outcome): linearizable. 1 response could not be decided.", 1],
-  );
+  assert.equal(undecided, 1);
+  assert.match(summary, /\b1 response\b/);
+  for (const text of [stdout, readFileSync(markdown, "utf8")]) assertShows(text, summary);
   assert.equal(verdict.outcome.notes.at(-1).summary, summary);
 
   const run = { ...partitionedRun([]), verdict };
-  assert.match(textOf(sectionOf(await pageOf(run), "checks")), shown);
+  assertShows(textOf(sectionOf(await pageOf(run), "checks")), summary);
   const { proof } = resultOf({ ...run, server: {}, leases: null, reportPath: "report.html" }, null);
-  assert.match(proof[0], /^No violation in .*; 1 response could not be decided$/);
+  assert.match(proof[0], /\b1 response\b/);
 });
 
-const DOUBT =
-  /Apart from its findings, the check linearizable is inconclusive \(other-clients\): another client wrote a/;
+const doubtOf = ({ outcome }): string => outcome.notes.find(({ cause }) => cause === "other-clients")?.summary;
 
 /** Another client has overwritten `a`, which is a doubt, and the read of `b` is stale. */
 function staleAndOverwritten() {
@@ -97,7 +93,8 @@ const warningsOf = ({ outcome }) => headOf({ outcome, headline: "" }).warnings.j
 
 test("the doubt beside a finding is a note, and a warning once a suite accepts the finding of a run", async (t) => {
   const verdict = staleAndOverwritten();
-  assert.match(verdict.outcome.notes.map(({ summary }) => summary).join(), DOUBT);
+  const doubt = doubtOf(verdict);
+  assertShows(doubt, "linearizable", verdict.checks[0].doubt.text);
   assert.equal(warningsOf(verdict), "");
   const suiteWith = async (known: string) => {
     const suite = `{ name: own, budget: 10m, mustFail: null, plans: [steady], known: [{ target: ts, plan: steady, check: ${known} }] }`;
@@ -106,9 +103,9 @@ test("the doubt beside a finding is a note, and a warning once a suite accepts t
   };
   const accepted = await suiteWith("linearizable");
   assert.equal(accepted.exitCode, 0);
-  assert.match(warningsOf(accepted), DOUBT);
-  assert.match(junitOf("own", accepted.outcome), DOUBT);
-  assert.doesNotMatch(warningsOf(await suiteWith("watch")), DOUBT);
+  assertShows(warningsOf(accepted), doubt);
+  assertShows(junitOf("own", accepted.outcome), doubt);
+  assert.equal(shows(warningsOf(await suiteWith("watch")), doubt), false);
 });
 
 test("the doubt is also a warning once a suite accepts the finding of a hunt", async (t) => {
@@ -123,12 +120,12 @@ test("the doubt is also a warning once a suite accepts the finding of a hunt", a
     discard: () => undefined,
   });
   const outcome = outcomeOfHunt(result, { interruptedBy: null, durationMs: 1, detailsOf: () => [] });
-  assert.doesNotMatch(warningsOf({ outcome }), DOUBT);
+  assert.equal(shows(warningsOf({ outcome }), doubtOf(verdicts[0])), false);
   const suite = `{ name: own, budget: 10m, mustFail: null, hunts: [{ budget: 1m }], known: [{ target: ts, plan: hunt, check: linearizable }] }`;
   const attempt = { exitCode: 2, broken: ["linearizable"], evidence: evidenceOf(outcome) };
   const accepted = await fakeSuiteRunner(t).run(await suiteOf(suite), () => attempt);
   assert.equal(accepted.exitCode, 0);
-  assert.match(warningsOf(accepted), DOUBT);
+  assertShows(warningsOf(accepted), doubtOf(verdicts[0]));
 });
 
 test("a check outside the reference model keeps its doubt beside a finding too", () => {

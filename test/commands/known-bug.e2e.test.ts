@@ -4,8 +4,10 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { knownBugText } from "../../src/harness/report/run/verdict-head.ts";
 import { readVerdict } from "../../src/harness/stored/run-files.ts";
 import { faultline, Workspace } from "../support/faultline.ts";
+import { assertShows } from "../support/shown.ts";
 
 const SERVER = fileURLToPath(new URL("../../src/etcd/main.js", import.meta.url));
 
@@ -35,6 +37,13 @@ echo 'panic: membership: too many learner members in cluster' >&2
 exit 2
 `;
 
+function assertNamesBug(output: string, folder: string): void {
+  const verdict = readVerdict(folder);
+  const [bug] = verdict.knownBugs;
+  assert.match(bug.evidence, /\bn1\b.*\blearner\b/);
+  assertShows(knownBugText(bug, verdict), "19557", "3.5.20");
+  assertShows(output, knownBugText(bug, verdict));
+}
 test("the terminal, the verdict and the report name the bug, and the run still fails", async (t) => {
   const workspace = new Workspace(PLAN);
   t.after(() => workspace.remove());
@@ -42,10 +51,8 @@ test("the terminal, the verdict and the report name the bug, and the run still f
   writeFileSync(program, FAKE_ETCD, { mode: 0o755 });
   const { code, stdout, stderr } = await workspace.run("--target", `etcd=${program}`).ended;
   assert.equal(code, 1, stdout + stderr);
-  assert.match(stdout, /matches etcd 19557, fixed in 3\.5\.20/);
   const [folder = ""] = workspace.runs();
-  assert.match(readVerdict(folder).knownBugs?.[0]?.evidence ?? "", /n1 promoted a learner/);
-  assert.ok(readFileSync(join(folder, "report.html"), "utf8").includes("matches etcd 19557"));
+  for (const output of [stdout, readFileSync(join(folder, "report.html"), "utf8")]) assertNamesBug(output, folder);
 });
 
 /** Gives a member the trigger and the symptom of the same bug once the load has overwritten its key. */
@@ -70,7 +77,6 @@ test("a comparison names the bug that failed one of its benchmark runs", async (
   const options = ["--plan", workspace.plan, "--out", workspace.reports];
   const { code, stdout, stderr } = await faultline("compare", `etcd=${program}`, "ts", ...options);
   assert.equal(code, 1, stdout + stderr);
-  assert.match(stdout, /matches etcd 19557, fixed in 3\.5\.20/);
   const [, folder = ""] = /faultline run (\S+)/.exec(stdout) ?? assert.fail(stdout);
-  assert.match(readVerdict(folder).knownBugs?.[0]?.evidence ?? "", /n1 promoted a learner/);
+  assertNamesBug(stdout, folder);
 });

@@ -1,8 +1,9 @@
 /** `run` on a plan that names its links by roles, and whose abandoned leases outlive the load. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { readVerdict } from "../../src/harness/stored/run-files.ts";
+import { readEvents, readVerdict } from "../../src/harness/stored/run-files.ts";
 import { Workspace } from "../support/faultline.ts";
+import { assertShows } from "../support/shown.ts";
 
 const PLAN = `
 name: link-roles
@@ -20,10 +21,14 @@ test("the result names the members that the roles chose, and the run waits for t
   const { code, stdout, stderr } = await workspace.run().ended;
   const output = stdout + stderr;
   equal(code, 0, output);
-  const followers = /follower (n\d) cut off from follower (n\d)/.exec(output)?.slice(1) ?? [];
-  const leader = /between leader (n\d) and follower n\d/.exec(output)?.[1];
+  const [folder] = workspace.runs();
+  const [cut, loss] = readEvents(folder).filter((event) => event.kind === "fault-injected");
+  assertShows(output, cut.description, loss.description);
+  const followers = [...cut.description.matchAll(/follower (n\d)/g)].map(([, member]) => member);
+  const leader = /leader (n\d).*follower n\d/.exec(loss.description)?.[1];
   deepEqual([...followers, leader].sort(), ["n1", "n2", "n3"], output);
-  match(output, /waiting up to 31 s for an abandoned lease to expire \(TTL 6 s\)/);
-  const { checks } = readVerdict(workspace.runs()[0] as string);
-  match(checks.find(({ check }) => check === "lease")?.summary ?? "", /1 lease expired, none of them early/);
+  match(output, /\b31 s\b.*\b6 s\b/, "the progress names the longest wait and the TTL");
+  const { verdict, summary } = readVerdict(folder).checks.find(({ check }) => check === "lease");
+  equal(verdict, "valid");
+  match(summary, /\b1 [a-z ]*\bexpired\b/);
 });

@@ -60,14 +60,19 @@ test("every plan that is listed as catching a mutant is shipped", async () => {
 test("the permission model finds each hole in logins and administration, however short the load is", async (t) => {
   const access = new Workspace(ACCESS_PLAN);
   t.after(() => access.remove());
-  for (const [mutant, finding] of [
-    ["auth-any-password", /forbidden login: .* login-with-wrong-password/],
-    ["auth-open-admin", /forbidden administration: .* member-add/],
-    ...nightlyCases(["auth-open-disable", /forbidden administration: .* auth-disable/]),
+  for (const [mutant, anomaly, attempt] of [
+    ["auth-any-password", "forbidden login", "login-with-wrong-password"],
+    ["auth-open-admin", "forbidden administration", "member-add"],
+    ...nightlyCases(["auth-open-disable", "forbidden administration", "auth-disable"]),
   ] as const) {
     const { code, stdout, stderr } = await access.run("--target", `mutant:${mutant}`).ended;
     assert.equal(code, 2, stderr + stdout);
-    assert.match(stdout, finding);
+    const [{ findings }] = readVerdict(access.runs().at(-1)).checks;
+    assert.ok(
+      findings.some((finding) => finding.class === anomaly && finding.text.includes(attempt)),
+      stdout,
+    );
+    assert.ok(stdout.includes(attempt), stdout);
   }
 });
 

@@ -21,10 +21,7 @@ test("a remote engine is refused before anything is built, until its address is 
   for (const command of [["run", "short"], ["up"], ["suite", "pull-request"]]) {
     const { code, stderr } = await faultline(...command, ...options);
     assert.equal(code, 69, stderr);
-    assert.match(
-      stderr,
-      /ports at 192\.0\.2\.7, where they need no login; .* FAULTLINE_DOCKER_BIND_ADDRESS=192\.0\.2\.7\n/,
-    );
+    assert.match(stderr, /FAULTLINE_DOCKER_BIND_ADDRESS=192\.0\.2\.7\n/);
   }
   assert.equal(hasLaunched(), false);
 

@@ -31,7 +31,7 @@ test("the plan on a page repeats its run once the withheld values are supplied",
   assert.doesNotMatch(page + text, /OfThePlan|OfTheCommand/);
   assert.doesNotMatch(page, /<b>markup/);
   assert.ok(page.includes(`>faultline run ${name} --trust</pre>`));
-  assert.match(page, /You also need the value of env\.API_TOKEN; the value of env\.DB_PASSWORD\./);
+  assert.match(page, /<p>[^<]*env\.API_TOKEN[^<]*env\.DB_PASSWORD/);
 
   const file = join(reader.folder, name);
   writeFileSync(file, text);

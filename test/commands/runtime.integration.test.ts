@@ -80,7 +80,7 @@ for (const [name, words] of Object.entries(LAUNCHING))
     delete process.env["DOCKER_CONTEXT"];
     const args = [...`${name} ${words}`.trim().split(" "), "--runtime", "docker", "--out", folder];
     const { code, stdout, stderr } = await faultline(...args);
-    assert.match(stdout + stderr, /no Docker engine/);
+    assert.ok((stdout + stderr).includes(`${process.env["DOCKER_HOST"]} (DOCKER_HOST)`), stdout + stderr);
     assert.notEqual(code, 0);
   });
 
@@ -106,15 +106,15 @@ test("the shipped suites run in containers, with baselines of their own, and res
 test("a suite refuses what containers cannot run when it is loaded", async () => {
   const load = (entries: string, more: object = {}) =>
     loadSuite("-", { registry: BUILT_IN, runtime: "docker", ...more }, `name: a\nbudget: 1h\n${entries}`);
-  await assert.rejects(load("plans: [short, power]"), /Docker volumes cannot lose power/);
-  await assert.rejects(load("compare: [steady]", { against: "grpc-proxy" }), /has no `image`/);
-  await assert.rejects(load("plans: [steady]", { target: ["endpoints=127.0.0.1:1"] }), /--runtime applies only/);
+  await assert.rejects(load("plans: [short, power]"), /plans\.1: .*\bDocker\b/);
+  await assert.rejects(load("compare: [steady]", { against: "grpc-proxy" }), /`image`/);
+  await assert.rejects(load("plans: [steady]", { target: ["endpoints=127.0.0.1:1"] }), /--runtime/);
   await load("plans: [short, power]", { runtime: undefined });
 });
 
 test("validate checks a plan or a suite in the runtime", async () => {
-  await assert.rejects(validate("power", { runtime: "docker" }), /Docker volumes cannot lose power/);
-  await assert.rejects(validate("power", { runtime: "kubernetes" }), /a pod's volume cannot lose power/);
+  await assert.rejects(validate("power", { runtime: "docker" }), /\bDocker\b/);
+  await assert.rejects(validate("power", { runtime: "kubernetes" }), /\bpod\b/);
   assert.equal((await validate("release", { runtime: "docker", target: "ts=next" })).kind, "suite");
 });
 

@@ -1,8 +1,11 @@
 /** `run` and `check` with patterns that backtrack: a harmless leading wildcard, and one that never ends. */
 import { equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { readVerdict } from "../../src/harness/stored/run-files.ts";
+import { slowPatternText } from "../../src/harness/model/doubts.ts";
+import { eventText } from "../../src/harness/report/text/event.ts";
+import { readEvents, readVerdict } from "../../src/harness/stored/run-files.ts";
 import { faultline, Workspace } from "../support/faultline.ts";
+import { assertShows } from "../support/shown.ts";
 
 const PLAN = String.raw`
 name: patterns
@@ -30,9 +33,9 @@ test("a pattern that times out is named, also by `check`, and is no evidence aga
   const [folder] = workspace.runs();
   ok(folder !== undefined);
   const { headline, outcome, checks } = readVerdict(folder);
-  match(headline, /pattern \^\(0\+\)\+1 of slow's `leads.until` is too slow/);
+  assertShows(headline, slowPatternText({ app: "slow", key: "leads.until", pattern: "^(0+)+1" }));
   equal(outcome.reasons[0]?.cause, "slow-pattern");
-  match(checks.find(({ check }) => check === "app-exclusion")?.summary ?? "", /^habit: 1 hold /);
+  match(checks.find(({ check }) => check === "app-exclusion")?.summary ?? "", /^habit: 1 /);
   equal((await faultline("check", folder)).code, 3);
   equal(readVerdict(folder).headline, headline);
 });
@@ -54,9 +57,13 @@ test("a run whose `ready.line` times out does not test an application that is st
   t.after(() => workspace.remove());
   const { code, stdout, stderr } = await workspace.run("--trust").ended;
   equal(code, 3, stdout + stderr);
-  match(stderr, /it is unknown whether slow-n1 is ready/);
+
   const [folder] = workspace.runs();
   ok(folder !== undefined);
+  const end = readEvents(folder).find((event) => event.kind === "ended-early");
+  equal(end.cause, "pattern");
+  assertShows(end.reason, "slow-n1");
+  assertShows(stderr, eventText(end));
   equal(readVerdict(folder).outcome.reasons[0]?.cause, "slow-pattern");
   equal((await faultline("check", folder)).code, 3);
 });

@@ -5,8 +5,12 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
 import { shellWords } from "../../src/base/shell-word.ts";
+import { outsideKillText } from "../../src/harness/model/outside-kills.ts";
+import { controlText } from "../../src/harness/reproduce/shrink/threshold.ts";
+import { readVerdict } from "../../src/harness/stored/run-files.ts";
 import { eventually } from "../support/etcd-server.ts";
 import { faultline, Workspace } from "../support/faultline.ts";
+import { assertShows, reasonsOf, startOf } from "../support/shown.ts";
 
 /** A serializable read needs no leader, so the share that fails is that of the killed member, on any host. */
 const PLAN = `
@@ -36,7 +40,7 @@ test("a threshold from the command line is followed from the closing block, thro
   const pack = join(run, "pack.yaml");
   assert.ok(readFileSync(pack, "utf8").includes(`--check ${METRIC}`));
   const { missed, logs } = parse(readFileSync(pack, "utf8"))["x-evidence"];
-  assert.match(missed.join(), /^get-serializable.kill-n1.errors < 70%: the logs are from /);
+  assert.ok(missed.join().startsWith(`${METRIC} < 70%`), missed.join());
   assert.ok(logs.n1.length > 0);
   assert.ok(readFileSync(join(run, "report.html"), "utf8").includes(`--check ${METRIC}`));
 
@@ -44,9 +48,13 @@ test("a threshold from the command line is followed from the closing block, thro
   assert.deepEqual(printed, ["shrink", run, "--check", METRIC]);
   const shrunk = await faultline(...printed, "--runs", "2", "--json");
   assert.equal(shrunk.code, 0, shrunk.stderr);
-  const { failure, text, runs } = JSON.parse(shrunk.stdout);
+  const { failure, text, runs, plan, threshold: measured } = JSON.parse(shrunk.stdout);
   assert.deepEqual([failure, runs], [`threshold ${METRIC} < 70%`, 2]);
-  assert.match(text, /Without its faults, the plan meets get-serializable.steady.errors < 70% in 1 of 1 run: 0 %/);
+  assert.deepEqual(
+    measured.withoutFaults.map(({ text, verdict, value }) => [text, verdict, value]),
+    [["get-serializable.steady.errors < 70%", "met", 0]],
+  );
+  assertShows(text.replaceAll("#", ""), controlText(plan, measured));
 
   const fix = ["--new-set", "members=3", "--old-rate", "200/200", "--out", workspace.reports];
   const unasked = await faultline("fixed", pack, ...fix);
@@ -68,7 +76,7 @@ test("the run that shrink keeps has the plan's faults, even if the threshold is 
   assert.equal(failed.code, 1, failed.stdout + failed.stderr);
   const [run = ""] = workspace.runs();
   const shrunk = await faultline("shrink", run, "--runs", "2", "--json");
-  assert.match(JSON.parse(shrunk.stdout).text, /Without its faults, the plan also misses/);
+  assert.equal(JSON.parse(shrunk.stdout).threshold.withoutFaults[0].verdict, "missed");
   const [kept = "", ...others] = readdirSync(`${run}-shrink`);
   const { faults } = JSON.parse(readFileSync(join(`${run}-shrink`, kept, "plan.json"), "utf8"));
   assert.deepEqual([faults.length, others], [1, []]);
@@ -80,7 +88,7 @@ test("a member that is killed from outside is named in the verdict, and shrink d
   const workspace = new Workspace(PLAN.slice(0, PLAN.indexOf("faults:")).replace("1500ms", "4s"));
   t.after(() => workspace.remove());
   const running = workspace.run("--threshold", "get-serializable.run.errors < 1%");
-  await running.waitForStderr(/phase "steady" begins/);
+  await running.waitForStderr(startOf("steady"));
   const [run = ""] = workspace.runs();
   const pid = () => /"member-started".*?"pid":(\d+)/.exec(readFileSync(join(run, "unfinished.jsonl"), "utf8"))?.[1];
   await eventually(() => pid() !== undefined, "the start of the member is stored");
@@ -88,11 +96,14 @@ test("a member that is killed from outside is named in the verdict, and shrink d
   const { code, stdout, stderr } = await running.ended;
   assert.equal(code, 1, stdout + stderr);
   const block = stdout.slice(stdout.indexOf("VERDICT")).replaceAll(/\s+/g, " ");
-  assert.match(block, /^VERDICT FAIL Threshold missed: .*, but n1 was killed from outside the plan /);
-  assert.match(block, /n1 was killed from outside the plan \(SIGKILL at /);
+  const kill = outsideKillText([{ member: "n1", signal: "SIGKILL" }]);
+  const { headline, outcome } = readVerdict(run);
+  assert.deepEqual(reasonsOf(outcome), ["threshold"]);
+  assertShows(headline, kill);
+  assertShows(block, headline, `${kill} (SIGKILL`);
   assert.doesNotMatch(block, / shrink /);
-  assert.match(readFileSync(join(run, "report.html"), "utf8"), /n1 was killed from outside the plan \(SIGKILL/);
+  assertShows(readFileSync(join(run, "report.html"), "utf8"), `${kill} (SIGKILL`);
   const shrunk = await faultline("shrink", run);
   assert.equal(shrunk.code, 64, shrunk.stdout + shrunk.stderr);
-  assert.match(shrunk.stderr, /could not decide the threshold .*, but n1 was killed from outside the plan/);
+  assertShows(shrunk.stderr, "get-serializable.run.errors", kill);
 });

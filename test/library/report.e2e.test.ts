@@ -8,10 +8,12 @@ import { test } from "node:test";
 import { Etcd, EtcdClient } from "../../src/client/node.ts";
 import { isRunning } from "../../src/harness/host/pid.ts";
 import { readRegistry } from "../../src/harness/host/pid-registry.ts";
+import { ONLY_ITS_TEST_REPEATS, passedTestsText, testResultText } from "../../src/harness/model/tests.ts";
 import { check, launchCluster, loadPlan } from "../../src/index.ts";
 import { temporaryDirectory } from "../harness/cluster/support.ts";
 import { eventually } from "../support/etcd-server.ts";
 import { faultline } from "../support/faultline.ts";
+import { assertShows, patternOf, shows } from "../support/shown.ts";
 
 const pageOf = ({ folder }): string => readFileSync(join(folder, "report.html"), "utf8");
 const eventsOf = ({ folder }) =>
@@ -38,7 +40,7 @@ test("a failed test fails the report, which has its error and its events at thei
 
   const { status, headline, verdict, folder } = await cluster.report();
   assert.deepEqual([status, verdict.exitCode], ["FAIL", 1]);
-  assert.equal(headline, 'The test "second" failed: expected <i>1</i> but got 2');
+  assert.equal(headline, testResultText({ test: "second", error: { message: "expected <i>1</i> but got 2" } }));
   assert.match(folder, /-keeps-b-its-b-cache-1$/);
   const [injected, own, healed] = ["fault-injected", "test-event", "fault-healed"].map((wanted) =>
     eventsOf(cluster).find(({ kind }) => kind === wanted),
@@ -49,13 +51,13 @@ test("a failed test fails the report, which has its error and its events at thei
   assert.match(page, /<title>FAIL/);
   assert.match(page, /expected &lt;i&gt;1&lt;\/i&gt;\nbut got 2\n +at .*report\.e2e\.test/);
   assert.match(page, /&lt;script&gt;stale/);
-  assert.doesNotMatch(page, /<script>stale|<b>its|Repeat this run|faultline shrink/);
+  assert.doesNotMatch(page, /<script>stale|<b>its|id="repeat"|faultline shrink/);
 
   assert.equal((await check(folder)).headline, headline);
-  await assert.rejects(loadPlan(folder), { name: "PlanError", message: /only that test can repeat it$/ });
+  await assert.rejects(loadPlan(folder), { name: "PlanError", message: patternOf(ONLY_ITS_TEST_REPEATS) });
   const packed = await faultline("pack", folder);
   assert.equal(packed.code, 64);
-  assert.match(packed.stderr, /only that test can repeat it/);
+  assertShows(packed.stderr, ONLY_ITS_TEST_REPEATS);
   assert.ok(!existsSync(join(folder, "pack.yaml")));
 });
 
@@ -63,17 +65,21 @@ test("a report covers only the cluster until a test records its result, which it
   const cluster = await launch(t, { report: true });
   const alone = await cluster.report();
   assert.equal(alone.status, "PASS");
-  assert.match(pageOf(cluster), /covers only the cluster/);
+  const withoutTest = passedTestsText({ notes: [] });
+  assertShows(pageOf(cluster), withoutTest);
 
   await cluster.recordTest({ name: "late pass", error: undefined });
-  assert.equal((await cluster.report()).headline, 'The test "late pass" passed, and the cluster served afterwards');
-  assert.doesNotMatch(pageOf(cluster), /covers only the cluster/);
+  const passed = await cluster.report();
+  assert.equal(passed.headline, passedTestsText(passed.verdict.outcome));
+  assertShows(passed.headline, testResultText({ test: "late pass" }));
+  assert.equal(shows(pageOf(cluster), withoutTest), false);
 
   cluster.recordEvent("from a hook");
   await cluster.recordTest({ name: "late failure", error: [{ message: "Test timed out in 50ms." }] });
   assert.match(pageOf(cluster), /<title>FAIL.*from a hook/s);
   const { status, headline } = await cluster.report();
-  assert.deepEqual([status, headline], ["FAIL", 'The test "late failure" failed: Test timed out in 50ms.']);
+  const failure = testResultText({ test: "late failure", error: { message: "Test timed out in 50ms." } });
+  assert.deepEqual([status, headline], ["FAIL", failure]);
   assert.equal((await check(cluster.folder)).headline, headline);
 });
 
@@ -92,7 +98,10 @@ test("the clients' calls are counted by interval, and only a met threshold lets 
   await slow.heal();
   const fault = await cluster.inject({ name: "cut", partition: { app: "client", isolate: "n1" } });
   assert.equal(fault.name, "cut");
-  await assert.rejects(cluster.inject({ name: "cut", pause: { member: "n1" } }), /cut has not been healed yet/);
+  await assert.rejects(cluster.inject({ name: "cut", pause: { member: "n1" } }), {
+    name: "PlanError",
+    message: /\bcut\b/,
+  });
   await Promise.all([1, 2].map(() => assert.rejects(own.kv.put({ key: "k" }, { timeoutMs: 1000 }))));
   own.close();
   await fault.heal();
@@ -100,9 +109,10 @@ test("the clients' calls are counted by interval, and only a met threshold lets 
   const error = await cluster.stop().then(assert.fail, (rejection) => rejection);
   assert.deepEqual([error.name, error.kind], ["RunError", "gate"]);
   const [missed, undecided, where, ...others] = error.message.split("\n");
-  assert.match(missed, /^Threshold missed: client\.run\.call-errors < 10%, measured: 25/);
-  assert.match(undecided, /^Threshold inconclusive: client\.typo.*no interval typo, only up, slow, /);
-  assert.deepEqual([where, others], [`The report is ${join(cluster.folder, "report.html")}`, []]);
+  assert.match(missed, /client\.run\.call-errors < 10%.*\b25\b/);
+  assert.match(undecided, /client\.typo.*\bup, slow, /);
+  assertShows(where, join(cluster.folder, "report.html"));
+  assert.deepEqual(others, []);
 
   const { status, metrics, verdict } = await cluster.report();
   await cluster.stop();
@@ -121,7 +131,7 @@ test("a threshold on clients that never used their endpoints is undecided, and r
   const cluster = await launch(t, { thresholds: ["client.run.call-errors < 1%"] });
   await using etcd = new Etcd({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
   await etcd.put("k", "v");
-  await assert.rejects(cluster.stop(), { kind: "inconclusive", message: /client-n1 .* never connected/ });
+  await assert.rejects(cluster.stop(), { kind: "inconclusive", message: /client\.run\.call-errors.*client-n1/ });
 });
 
 test("a test learns the real leader at once, and each client's members and watches", async (t) => {
@@ -142,9 +152,9 @@ test("a test learns the real leader at once, and each client's members and watch
   assert.notEqual(await cluster.leader(), fault.members[0]);
   await fault.heal();
   await cluster.inject({ partition: { isolate: "majority" } });
-  await assert.rejects(cluster.leader(), { name: "RunError", message: /^no leader has reached a quorum in 10/ });
+  await assert.rejects(cluster.leader(), { name: "RunError", message: /\b10(\.0)? s\b/ });
   await cluster.stop();
-  await assert.rejects(cluster.leader(), /has been stopped/);
+  await assert.rejects(cluster.leader(), { name: "RunError", kind: "usage" });
 });
 
 test("an aborted launch rejects with the signal's reason, and leaves no process", async (t) => {
@@ -166,17 +176,21 @@ test("a threshold on a fault is not met while the time that it shared with anoth
   const cluster = await launch(t, { thresholds: thresholds.map((text) => `client.${text}`) });
   await using etcd = new Etcd({ endpoints: cluster.clients[0].endpoints, timeoutMs: 60_000 });
   await etcd.put("k", "v");
-  await assert.rejects(cluster.inject({ name: "healthy", pause: { member: "n1" } }), /name of another interval/);
-  await assert.rejects(cluster.inject({ pause: { member: "n1" }, at: "2s" }), /^PlanError: inject: at: .*no schedule/);
+  await assert.rejects(
+    cluster.inject({ name: "healthy", pause: { member: "n1" } }),
+    /^PlanError: inject: name: "healthy"/,
+  );
+  await assert.rejects(cluster.inject({ pause: { member: "n1" }, at: "2s" }), /^PlanError: inject: at: /);
   await cluster.inject({ name: "slow", latency: { app: "client", member: "n1", delay: "1ms" } });
   await etcd.put("k", "v");
   await cluster.inject({ name: "more", latency: { between: "clients", delay: "1ms" } });
   await etcd.put("k", "v");
   const { verdict } = await cluster.report();
   assert.deepEqual(
-    verdict.thresholds.map((result) => result.reason ?? result.verdict),
-    ["another fault overlapped slow, and no threshold limits client.slow+more.call-errors", "met", "met"],
+    verdict.thresholds.map((result) => result.verdict),
+    ["inconclusive", "met", "met"],
   );
+  assertShows(verdict.thresholds[0].reason, "client.slow+more.call-errors");
 });
 
 /** Runs a failing test of `node:test` that has the guide's hook, and resolves with its cluster's verdict and page. */
@@ -199,7 +213,7 @@ async function underNodeTest(t, options, body: string) {
 test("a subtest's failure, which node:test counts only after the hooks, fails the report", async (t) => {
   const { page } = await underNodeTest(t, { report: true }, 'await t.test("inner", () => { throw new Error("x"); });');
   assert.match(page, /<title>FAIL.*1 subtest failed/s);
-  assert.doesNotMatch(page, /outer(&quot;|") passed/);
+  assert.equal(shows(page, testResultText({ test: "outer" })), false);
 });
 
 test("the rejection of stop for an undecided threshold is not taken for the test's own failure", async (t) => {

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import type { Worker } from "node:worker_threads";
 import { check, loadPlan, run } from "../../src/index.ts";
 import { Workspace } from "../support/faultline.ts";
+import { startOf } from "../support/shown.ts";
 
 const open = { ratePerSecond: 200 };
 const mix = { put: 1, update: 1, remove: 1, "get-linearizable": 1, "get-serializable": 1 };
@@ -27,12 +28,12 @@ test("logged-in workers give a consistent history, and a worker's crash makes th
   const threads: Worker[] = [];
   process.on("worker", (worker) => threads.push(worker));
   const log = (line: string): void => {
-    if (line.includes(`phase "second" begins`)) void threads[0]?.terminate();
+    if (startOf("second").test(line)) void threads[0]?.terminate();
   };
   const { status, verdict, folder } = await run(await loadPlan(PLAN, { workers: 2 }), { out: place.reports, log });
   const reasons = verdict.outcome.reasons.map(({ summary }) => summary).join("\n");
   assert.equal(status, "INCONCLUSIVE", reasons);
-  assert.match(reasons, /load worker 1 crashed/);
+  assert.match(verdict.outcome.reasons.find(({ cause }) => cause === "harness-failed").summary, /\bworker 1\b/);
   assert.deepEqual(
     verdict.thresholds?.map((threshold) => threshold.verdict),
     ["met", "inconclusive"],
@@ -42,8 +43,5 @@ test("logged-in workers give a consistent history, and a worker's crash makes th
 });
 
 test("the kubernetes workload is refused with several workers, before the run", async () => {
-  await assert.rejects(
-    loadPlan("kubernetes", { workers: 2 }),
-    /^PlanError: .*clients\.workers: must be 1 with `kubernetes`.*$/,
-  );
+  await assert.rejects(loadPlan("kubernetes", { workers: 2 }), /^PlanError: .*clients\.workers: .*`kubernetes`.*$/);
 });

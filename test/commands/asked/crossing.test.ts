@@ -236,31 +236,35 @@ slowTest("every command has a column, or a reason for none, and every option of 
 slowTest("only a comparison takes a plan with costs, and it refuses whatever its cases would not decide", async () => {
   const given = { plan: "costs", set: {}, target: "ts" };
   for (const [column, start] of Object.entries(COLUMNS))
-    if (column !== "compare") await assert.rejects(start(given), /has `costs`, which need two builds/, column);
+    if (column !== "compare") await assert.rejects(start(given), /`costs`/, column);
   const prepare = (set: object, more: object = {}) =>
     prepareCosts({ ...sourcesOf({ ...given, set }), ...more }, { trust: true });
   for (const [row, request] of Object.entries(REQUESTS)) {
     const starting = prepare({ [request.key]: request.value }).then(({ plan }) => ({ plans: [plan] }));
     assert.equal(await answerOf(starting, request), row === "failOnLog" ? "decided" : "refused", row);
   }
-  await assert.rejects(prepare({}, { thresholds: "file" }), /--thresholds needs a plan with phases/);
-  await assert.rejects(prepare({}, { safetyPlan: "trial" }), /--safety-plan needs a plan with phases/);
+  await assert.rejects(prepare({}, { thresholds: "file" }), /: --thresholds /);
+  await assert.rejects(prepare({}, { safetyPlan: "trial" }), /: --safety-plan /);
   const limit = ["cost.put.cpu 2x"];
   assert.equal((await prepare({}, { limit })).explicitLimits.length, 1);
-  await assert.rejects(prepare({ "costs.cases": ["get"] }, { limit }), /costs\.cases leaves out its case/);
+  await assert.rejects(prepare({ "costs.cases": ["get"] }, { limit }), /costs\.cases/);
 });
 
 slowTest("the options that ask for a verdict reach the plans, or are refused", async () => {
   const given = { plan: written("own.yaml", { name: "own", phases: PHASES, thresholds: [OF_LOAD] }), set: {} };
   const unknown = "delete.steady.max < 7s";
+  const namesUnknown = new RegExp(RegExp.escape(`"${unknown.split(" ")[0]}"`));
   for (const target of ["ts", RUNNING]) {
     const loaded = await loadPlanFile("steady", { target, thresholds: [OF_LOAD], thresholdFile: given.plan });
     assert.deepEqual(loaded.plan.thresholds, [OF_LOAD, OF_LOAD]);
-    await assert.rejects(loadPlanFile(given.plan, { target, thresholds: [unknown] }), /unknown metric/);
+    await assert.rejects(loadPlanFile(given.plan, { target, thresholds: [unknown] }), namesUnknown);
     const targets = [{ ...(await loadPlanFile("steady", { target })), name: target }];
     const search = (text: string) => prepareCapacity({ targets, varied: {}, thresholds: [text] }).subjects[0].design;
     assert.ok(search(OF_LOAD).thresholds.includes(OF_LOAD));
-    assert.throws(() => search("get-serializable.serializable-capacity.max < 7s"), /a step runs only the phase/);
+    assert.throws(
+      () => search("get-serializable.serializable-capacity.max < 7s"),
+      /\bphase "steady".*serializable-capacity/,
+    );
   }
   const compare = (more: object) => prepareComparison({ ...sourcesOf(given), ...more }, {});
   const limit = "put.steady.p50 +10%";
@@ -271,7 +275,7 @@ slowTest("the options that ask for a verdict reach the plans, or are refused", a
   });
   assert.deepEqual([thresholds.map(({ text }) => text), safety.thresholds, dropped], [[OF_LOAD], [OF_LOAD], []]);
   assert.ok(limits.some(({ text, required }) => text === limit && required));
-  await assert.rejects(compare({ thresholds: written("more.yaml", [unknown]) }), /unknown metric/);
+  await assert.rejects(compare({ thresholds: written("more.yaml", [unknown]) }), namesUnknown);
   await assert.rejects(compare({ limit: ["delete.steady.p50 +10%"] }), /--limit/);
 });
 

@@ -7,12 +7,14 @@ import { createServer, type RequestListener } from "node:http";
 import { cpus } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { diagnosisText } from "../../../src/commands/doctor/doctor.ts";
 import type { Prerequisite } from "../../../src/commands/doctor/finding.ts";
 import { fakeAffinityOption, fakeQuotaOption } from "../../support/fake-quota.ts";
 import { FAULTLINE } from "../../support/faultline.ts";
 import { nightlyCases } from "../../support/nightly.ts";
 import { NO_DOWNLOADS } from "../../support/no-downloads.ts";
 import { temporaryFolder } from "../../support/resources.ts";
+import { assertShows } from "../../support/shown.ts";
 
 const folder = temporaryFolder();
 
@@ -57,6 +59,12 @@ function findings({ stdout }: DoctorRun): ReadonlyMap<string, Prerequisite> {
   return new Map(all.map((finding) => [finding.name, finding]));
 }
 
+/** The last line of the text, which says whether the machine is ready. */
+function conclusionOf(ready: boolean): string {
+  return `${diagnosisText({ ready, findings: [{ name: "", state: "ok", remedy: null }] })
+    .split("\n")
+    .at(-1)}\n`;
+}
 const FAKES = {
   docker: 'echo "Docker version 27.5.1, build 9f9e405"',
   etcd: 'printf "etcd Version: 3.6.5\\nGit SHA: abc\\nGo Version: go1.24.4\\n"',
@@ -73,8 +81,8 @@ test("a machine with nothing but Node can run a plan, and gets a fix for each mi
   // On macOS, Chrome is found outside the PATH.
   const browser = existsSync("/Applications/Google Chrome.app") ? [] : ["chromium"];
   for (const name of ["docker", "etcd", "etcdctl", "go", "toxiproxy", ...browser])
-    assert.match(stdout, new RegExp(`^missing {2}${name} +no .*\\n +needed for: \\S.*\\n +fix: \\S.*$`, "m"), name);
-  assert.match(stdout, /\nThis machine can run a plan: .*faultline run read-heavy\n$/);
+    assert.match(stdout, new RegExp(`^missing {2}${name} +\\S.*\\n +\\S.*\\n +\\S.*$`, "m"), name);
+  assert.ok(stdout.endsWith(conclusionOf(true)), stdout);
   // The third column starts at the same position in every row.
   const columns = stdout.split("\n").flatMap((line) => /^(?:ok|poor|missing) +\S+ +/.exec(line)?.[0].length ?? []);
   assert.deepEqual([...new Set(columns)].length, 1, stdout);
@@ -106,10 +114,11 @@ test("tools on the PATH are listed with version and path, as are cached etcd bui
     assert.equal(finding.figures["version"], version);
     assert.match(finding.found, /^\S+ \(\/.*\/bin-[^/]+\/[\w-]+\)/);
   }
-  assert.match(found.get("etcd")?.found ?? "", /; cached builds: 3\.7\.3$/);
+  assert.equal(found.get("etcd")?.figures["built"], "3.7.3");
+  assertShows(found.get("etcd").found, "3.7.3");
   const docker = found.get("docker");
   assert.equal(docker?.state, "missing", "a client is not enough");
-  assert.equal(docker.found, `a client (27.5.1) without an engine: ${ABSENT_ENGINE} (DOCKER_HOST) does not exist`);
+  assertShows(docker.found, "27.5.1", `${ABSENT_ENGINE} (DOCKER_HOST)`);
 });
 
 test("a tool that fails or prints no version is rated poor, and its last output is shown", async () => {
@@ -119,17 +128,17 @@ test("a tool that fails or prints no version is rated poor, and its last output 
   );
   assert.equal(run.code, 0);
   const found = findings(run);
-  assert.match(found.get("etcd")?.found ?? "", /did not report its version: .*exited with 127: broken library$/);
-  assert.match(found.get("go")?.found ?? "", /did not report its version$/);
-  assert.match(found.get("etcdctl")?.found ?? "", /exited with SIGKILL/);
+  assert.match(found.get("etcd")?.found ?? "", /\b127: broken library$/);
+  assert.equal(found.get("go")?.figures["version"], null);
+  assert.match(found.get("etcdctl")?.found ?? "", /SIGKILL/);
   for (const name of ["etcd", "go", "etcdctl"]) assert.equal(found.get(name)?.state, "poor");
 });
 
 test("a CPU quota of half a core is poor, however many cores the node has", async () => {
   const cores = findings(await doctor({ environment: { NODE_OPTIONS: fakeQuotaOption(0.5) } }, "--json")).get("cores");
   assert.deepEqual([cores?.state, cores?.figures["usableCores"]], ["poor", 0.5]);
-  assert.match(cores?.found ?? "", /^0.5 usable of \d+ /);
-  assert.match(cores?.remedy ?? "", /^raise the CPU limit/);
+  assert.match(cores?.found ?? "", /^0\.5 /);
+  assert.match(cores?.remedy ?? "", /CPU limit/);
 });
 
 test("CPUs that the affinity mask lists, but that are not online, are no cores", async () => {
@@ -183,11 +192,8 @@ test("an unwritable report directory gives exit code 69 and a fix", async () => 
   writeFileSync(file, "");
   const { code, stdout } = await doctor({}, "--out", join(file, "reports"));
   assert.equal(code, 69);
-  assert.match(
-    stdout,
-    /^missing {2}disk +cannot write to .*: ENOTDIR.*\n.*\n +fix: choose another directory with --out$/m,
-  );
-  assert.match(stdout, /\nThis machine cannot run a plan yet\.\n$/);
+  assert.match(stdout, /^missing {2}disk .*ENOTDIR.*\n.*\n.* --out$/m);
+  assert.ok(stdout.endsWith(conclusionOf(false)), stdout);
 });
 
 test("the disk probe leaves an existing directory unchanged, and does not create a missing one", async () => {
@@ -231,7 +237,7 @@ test("the engine at DOCKER_HOST is queried over a Unix socket or TCP, without th
   for (const host of [socket, port]) {
     const { state, found, figures } = await dockerFinding(host);
     assert.equal(state, "ok", found);
-    assert.equal(found, `engine 20.10.24+dfsg1 (API 1.41) at ${host} (DOCKER_HOST)`);
+    assertShows(found, "20.10.24+dfsg1", "1.41", host, "DOCKER_HOST");
     const setting = "DOCKER_HOST";
     assert.deepEqual(figures, { host, setting, version: "20.10.24+dfsg1", apiVersion: "1.41", clientVersion: null });
   }
@@ -242,16 +248,17 @@ test("a hanging, failing or unreachable engine is reported without blocking the 
   const stalls = await engine(t, (_, response) => response.write("{"));
   const fails = await engine(t, (_, response) => response.writeHead(500).end("no"));
   const talks = await engine(t, (_, response) => response.end("<html>"));
-  for (const [host, found] of [
-    ...nightlyCases([hangs, "does not respond within 5 s"]),
-    [stalls, "does not respond within 5 s"],
-    [fails, "responds with HTTP status 500: no"],
-    [talks, "responds, but is not a Docker engine"],
-    ["tcp://127.0.0.1:1", "refuses connections"],
-    ["fd://", "has an unsupported scheme: expected unix://, tcp://, http://, https:// or ssh://"],
+  for (const [host, cause] of [
+    ...nightlyCases([hangs, /\b5 s\b/]),
+    [stalls, /\b5 s\b/],
+    [fails, /\b500: no$/],
+    [talks, /\bDocker engine$/],
+    ["tcp://127.0.0.1:1", /\bconnections$/],
+    ["fd://", /unix:\/\/.*tcp:\/\/.*ssh:\/\//],
   ] as const) {
     const finding = await dockerFinding(host);
     assert.equal(finding.state, "missing");
-    assert.equal(finding.found, `no engine: ${host} (DOCKER_HOST) ${found}`);
+    assertShows(finding.found, `${host} (DOCKER_HOST)`);
+    assert.match(finding.found, cause);
   }
 });

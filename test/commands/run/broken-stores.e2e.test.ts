@@ -2,8 +2,10 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
-import { readEvents } from "../../../src/harness/stored/run-files.ts";
+import { followedName, unavailable } from "../../../src/harness/model/failure.ts";
+import { readEvents, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
+import { assertShows } from "../../support/shown.ts";
 import { PUTS, startWithOutputs } from "./with-outputs.ts";
 
 /** The snapshot of etcd-ts is its database, so truncating it always loses committed data. */
@@ -27,10 +29,14 @@ async function run(t: TestContext, plan: string, target: string, seed = "1") {
 test("a store that fails 95 % of puts at once fails every output, however fast the errors are", async (t) => {
   const { code, stdout, stderr, folder, page, junit, bencher, perfdash } = await run(t, PUTS, "mutant:failing-puts");
   assert.equal(code, 1, stdout);
-  assert.match(stdout, /^VERDICT FAIL {2}Liveness failure: 9\d(\.\d)? % of put requests failed .*internal error/m);
+  const { headline, outcome } = readVerdict(folder);
+  const [{ kind, failures, outages, summary }] = outcome.reasons;
+  assert.deepEqual([kind, failures], ["liveness", [unavailable("put")]], stdout);
+  assert.match(outages[0].text, /9\d(\.\d)? %.*internal error/);
+  assertShows(/^VERDICT FAIL .*/m.exec(stdout)[0], headline, summary);
   assert.doesNotMatch(stdout, /VERDICT PASS/);
-  assert.match(junit, /name="liveness" [^>]*><failure message="Liveness failure/);
-  assert.match(stderr, /^::error title=faultline liveness::Liveness failure/m);
+  assertShows(/name="liveness" [^>]*><failure message="[^"]*/.exec(junit)[0], summary);
+  assertShows(/^::error title=faultline liveness::.*/m.exec(stderr)[0].replaceAll("%25", "%"), summary);
   assert.equal(/class="badge [^>]*>(\w+)/.exec(page)?.[1], "FAIL");
   const errors = JSON.parse(readFileSync(bencher, "utf8"))["puts on mutant:failing-puts: put.steady"].errors.value;
   assert.ok(errors >= 0.9 && errors < 1, String(errors));
@@ -48,10 +54,12 @@ test("a store that fails 95 % of puts at once fails every output, however fast t
       faultline("shrink", folder, ...patient, "--runs", "1", "--json"),
       faultline("fixed", folder, ...patient, ...builds, "--out", `${folder}-fixed`, "--json"),
     ]);
-    assert.match(other.stderr, /has no failure .*; it has liveness failure of put/);
+    const followed = followedName(unavailable("put"));
+    assert.equal(other.code, 64, other.stderr);
+    assertShows(other.stderr, "MemberPromote", followed);
     for (const result of [shrunk, fixed]) {
       assert.equal(result.code, 0, result.stdout + result.stderr);
-      assert.equal(JSON.parse(result.stdout).failure, "liveness failure of put");
+      assert.equal(JSON.parse(result.stdout).failure, followed);
     }
   });
 });

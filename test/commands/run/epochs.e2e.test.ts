@@ -3,8 +3,12 @@ import assert from "node:assert/strict";
 import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { sourceName } from "../../../src/harness/model/outcome.ts";
+import { eventText } from "../../../src/harness/report/text/event.ts";
 import { deleteEpoch, keptEpochs } from "../../../src/harness/stored/epochs/files.ts";
+import { readEvents, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
+import { assertShows } from "../../support/shown.ts";
 
 /** The duration is never reached: the first epochs have a stale read. */
 const PLAN = `
@@ -26,8 +30,14 @@ test("a run announces a violation and stops, and check prints the same verdict",
   t.after(() => rmSync(workspace.folder, { recursive: true, force: true }));
   const run = await workspace.run("--verbose").ended;
   assert.equal(run.code, 2, run.stderr);
-  assert.match(run.stderr, /FAIL in epoch \d+: Consistency violation \(serializable\).*the run ends early/s);
   const folder = readdirSync(workspace.reports).find((name) => name.endsWith("-epochs-1")) as string;
+  const [reason] = readVerdict(join(workspace.reports, folder)).outcome.reasons;
+  assert.deepEqual([reason.kind, sourceName(reason, "check")], ["violation", "serializable"]);
+  const events = readEvents(join(workspace.reports, folder));
+  const end = events.findIndex((event) => event.kind === "ended-early" && event.cause === "violation");
+  const announced = events.findIndex((event) => event.kind === "note" && /FAIL.*serializable/.test(event.text));
+  assert.ok(announced >= 0 && announced < end, run.stderr);
+  assertShows(run.stderr, eventText(events[announced]), eventText(events[end]));
   const checked = await faultline("check", join(workspace.reports, folder), "--verbose");
   const results = (text: string) => text.split("\n").filter((line) => /^(VERDICT| {2})\s*(PASS|FAIL)/.test(line));
   assert.equal(checked.code, 2, checked.stderr);
@@ -57,5 +67,8 @@ test("a preloaded data set passes its final reads, also when check starts from a
   assert.ok(readdirSync(join(folder, "epochs", "base")).length > 0);
   const checked = await faultline("check", folder, "--verbose");
   assert.equal(checked.code, 0, checked.stdout + checked.stderr);
-  assert.match(checked.stdout, /on\s+at\s+least\s+(39,9\d\d|40,0\d\d)\s+keys/);
+  const counts = readVerdict(folder)
+    .checks.map(({ summary }) => summary)
+    .filter((text) => /\b(39,9\d\d|40,0\d\d)\b/.test(text));
+  assertShows(checked.stdout, ...counts);
 });

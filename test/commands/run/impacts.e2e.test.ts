@@ -3,8 +3,11 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { readVerdict } from "../../../src/harness/stored/run-files.ts";
+import { statementsOf } from "../../../src/harness/report/text/impact/impact.ts";
+import { impactsOf } from "../../../src/harness/report/text/impact/impacts.ts";
+import { readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { Workspace } from "../../support/faultline.ts";
+import { assertShows } from "../../support/shown.ts";
 
 const PLAN = `
 name: bridge
@@ -30,9 +33,11 @@ test("a pass names the member that failed and the lease that it lost, in every o
     readVerdict(run).thresholds.map(({ verdict }) => verdict),
     ["met", "met"],
   );
-  for (const output of [stdout, readFileSync(markdown, "utf8"), readFileSync(join(run, "report.html"), "utf8")]) {
-    const text = output.replace(/\s+/g, " ").replaceAll("\\", "");
-    assert.match(text, /of put requests through (n\d) failed during cut, against .{0,80}put.{1,12}\1\.cut\.errors/);
-    assert.match(text, /expired despite keepalives.{0,80}cluster\.run\.lost-leases/);
-  }
+  const impacts = impactsOf(readSamples(run)).flatMap(statementsOf);
+  const [errors, lost] = [/^put@n\d\.cut\.errors$/, /^cluster\.run\.lost-leases$/].map(
+    (name) => impacts.find(({ metric }) => name.test(metric)) ?? assert.fail(`${name}: ${JSON.stringify(impacts)}`),
+  );
+  assertShows(errors.text, /n\d/.exec(errors.metric)[0], "cut");
+  for (const output of [stdout, readFileSync(markdown, "utf8"), readFileSync(join(run, "report.html"), "utf8")])
+    assertShows(output, errors.text, errors.metric, lost.text, lost.metric);
 });

@@ -4,8 +4,10 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { PATH_TEXTS } from "../../../src/harness/report/text/method.ts";
 import { readPlan, readSamples } from "../../../src/harness/stored/run-files.ts";
 import { FAULTLINE, Workspace } from "../../support/faultline.ts";
+import { assertShows } from "../../support/shown.ts";
 
 const PLAN = `
 name: calm
@@ -46,10 +48,11 @@ test("without faults, the peers and the roles of a target file connect directly,
     writeFileSync(target, JSON.stringify({ name: "store", roles }));
     const { code, stdout, stderr } = await place.run("--target", target).ended;
     assert.equal(code, 0, stderr + stdout);
-    assert.match(stdout, /without\s+proxies/);
+    assertShows(stdout, PATH_TEXTS.direct);
     const run = place.runs().toSorted().at(-1) as string;
     assert.deepEqual(readdirSync(join(run, "logs")).sort(), logs);
-    assert.match(readFileSync(join(run, "report.html"), "utf8"), /processes, without proxies/);
+    assert.equal(readSamples(run).environment.path, "direct");
+    assertShows(readFileSync(join(run, "report.html"), "utf8"), PATH_TEXTS.direct);
   }
 });
 

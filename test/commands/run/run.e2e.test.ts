@@ -1,15 +1,21 @@
 /** Tests `faultline run` end to end with real clusters: output files, signals, and cleanup after crashes. */
 import assert from "node:assert/strict";
 import { existsSync, readFileSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { after, test } from "node:test";
 import { isRunning } from "../../../src/harness/host/pid.ts";
 import { readRegistry } from "../../../src/harness/host/pid-registry.ts";
+import { KILLED } from "../../../src/harness/model/doubts.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
+import { STALENESS_COLUMN } from "../../../src/harness/report/run/periods.ts";
+import { eventText } from "../../../src/harness/report/text/event.ts";
+import { measuredSentences } from "../../../src/harness/report/text/measured/sentences.ts";
+import { hitName, sideLabel } from "../../../src/harness/report/text/sides.ts";
 import { readEvents, readPlan, readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { eventually, whyUnavailable } from "../../support/etcd-server.ts";
 import { faultline, STALE_PLAN, Workspace } from "../../support/faultline.ts";
 import { nightlyCases } from "../../support/nightly.ts";
+import { ANY, assertShows, lineOf, startOf } from "../../support/shown.ts";
 
 const places: Workspace[] = [];
 after(() => {
@@ -84,31 +90,30 @@ thresholds:
     assert.equal(code, 0, stderr + stdout);
     const [run] = place.runs() as [string];
     const [member] = readEvents(run).find(({ kind }) => kind === "fault-injected").members;
-    assert.match(stdout, new RegExp(`^during faults .*\n  the others .*^  hit: ${member} +serializable get `, "ms"));
-    const service = `${member} .hit by the fault. served no linearizable reads.*, but still served serializable reads .up to .* stale`;
-    assert.match(stdout, new RegExp(service));
-    assert.match(stdout, /3 of 3 thresholds met/);
+    const [samples, verdict] = [readSamples(run), readVerdict(run)];
+    assert.deepEqual(
+      verdict.thresholds.map((one) => one.verdict),
+      ["met", "met", "met"],
+    );
+    const both = samples.overview.sides;
+    assert.deepEqual(both.find(({ name }) => name === "hit").members, [member]);
+    assert.ok(verdict.sideStaleness.some(({ side, stale }) => side === "hit" && stale > 0));
+    const service = measuredSentences(samples, verdict).find((text) => text.includes(hitName(both, 1)));
     const page = readFileSync(join(run, "report.html"), "utf8");
-    assert.ok(page.includes("Watch lag"));
-    assert.ok(page.includes("The age of the oldest acknowledged put"));
-    for (const output of [page, readFileSync(markdown, "utf8")])
-      for (const text of [
-        `during faults, hit: ${member}`,
-        "during faults, the others",
-        "max stale",
-        "served no linearizable",
-      ])
-        assert.ok(output.includes(text), text);
+    assert.match(page, /<figure [^>]*id="[^"]*watch-lag/);
+    const summary = readFileSync(markdown, "utf8");
+    for (const output of [stdout, page, summary])
+      assertShows(output, sideLabel("hit", both), sideLabel("others", both), service);
+    for (const output of [page, summary]) assertShows(output, STALENESS_COLUMN);
 
-    const { sides, places } = readSamples(run).stretches.find(({ faults }) => faults.length > 0);
+    const { sides, places } = samples.stretches.find(({ faults }) => faults.length > 0);
     const own = places.find(({ name }) => name === member).classes;
     const errorsOf = (classes) => classes.map((one) => [one.class, one.failed, one.unknown, one.timeouts]);
     assert.deepEqual(errorsOf(sides[0].classes), errorsOf(own));
     // The side lacks what its member served before the cut was in place.
     for (const [i, { ok }] of sides[0].classes.entries()) assert.ok(ok <= own[i].ok);
-    const { thresholds } = readVerdict(run);
     assert.equal((await faultline("check", run)).code, 0);
-    assert.deepEqual(readVerdict(run).thresholds, thresholds);
+    assert.deepEqual(readVerdict(run).thresholds, verdict.thresholds);
   });
 
 test("Go etcd passes the same plan, the partition takes effect, and the report names its version", async (t) => {
@@ -134,14 +139,14 @@ for (const [how, signals, expected] of [
   test(`${how} heals, stops every process and still writes a report`, async () => {
     const place = newWorkspace();
     const running = place.run();
-    await running.waitForStderr(/fault partition-leader: leader n\d cut off/);
+    await running.waitForStderr(lineOf({ kind: "fault-injected", fault: "partition-leader", description: ANY }));
     const [run] = place.runs() as [string];
     const processes = readRegistry(run)?.processes ?? [];
     assert.equal(processes.length, 4, "three members and the proxy");
     for (const signal of signals) running.process.kill(signal);
     const { code, stdout, stderr } = await running.ended;
     assert.equal(code, expected, stderr + stdout);
-    assert.match(stderr, new RegExp(`${signals[0]}: healing faults, stopping and saving partial results`));
+    assertShows(stderr, `${signals[0]}: `);
     assert.ok(existsSync(join(run, "report.html")));
     assert.equal(readVerdict(run).interrupted, true);
     assert.ok(readEvents(run).some((event) => event.kind === "fault-healed"));
@@ -152,7 +157,7 @@ for (const [how, signals, expected] of [
 test("a killed run's processes end, it can be reported and packed, and the next run removes its data", async () => {
   const place = newWorkspace();
   const killed = place.run();
-  await killed.waitForStderr(/phase "steady" begins/);
+  await killed.waitForStderr(startOf("steady"));
   const [run] = place.runs() as [string];
   const processes = readRegistry(run)?.processes ?? [];
   killed.process.kill("SIGKILL");
@@ -160,14 +165,14 @@ test("a killed run's processes end, it can be reported and packed, and the next 
   assert.equal(processes.length, 4);
   await eventually(() => !processes.some(isRunning), "the watchdog ends every process");
   const pack = await faultline("pack", run);
-  assert.match(pack.stdout, /^# the run was killed/, pack.stderr);
+  assertShows(pack.stdout.split("\n")[0], KILLED);
   rmSync(join(run, "verdict.json"));
   const report = await faultline("report", run);
   assert.equal(report.code, 0, report.stderr);
   assert.equal(readVerdict(run).outcome.status, "INCONCLUSIVE");
   assert.ok(readEvents(run).some((event) => event.kind === "phase-started" && event.phase === "steady"));
   const next = place.run();
-  await next.waitForStderr(/cleaned up: .* was killed: no process was left, data removed/);
+  await next.waitForStderr(new RegExp(RegExp.escape(basename(run))));
   assert.equal(existsSync(join(run, "data")), false);
   next.process.kill("SIGTERM");
   assert.equal((await next.ended).code, 143);
@@ -176,10 +181,12 @@ test("a killed run's processes end, it can be reported and packed, and the next 
 test("a member killed from outside is restarted and reported, and the run still passes", async () => {
   const place = newWorkspace();
   const running = place.run();
-  await running.waitForStderr(/phase "steady" begins/);
+  await running.waitForStderr(startOf("steady"));
   const [run] = place.runs() as [string];
-  await running.waitForStderr(/n\d leads term/);
-  const leader = /(n\d) leads term/.exec(running.progress)?.[1];
+  await running.waitForStderr(lineOf({ kind: "leader", member: ANY, term: ANY }));
+  const leader = ["n1", "n2", "n3"].find((member) =>
+    lineOf({ kind: "leader", member, term: ANY }).test(running.progress),
+  );
   // Kill a follower, so that the later partition of the leader still isolates a live member.
   const victim = readRegistry(run)?.processes.find(({ name }) => name !== "toxiproxy" && name !== leader);
   assert.ok(victim !== undefined);
@@ -189,7 +196,7 @@ test("a member killed from outside is restarted and reported, and the run still 
   const exit = events.find((event) => event.kind === "member-exited");
   assert.ok(exit?.member === victim.name && exit.signal === "SIGKILL" && !exit.planned, JSON.stringify(exit));
   assert.equal(events.filter((event) => event.kind === "member-started" && event.member === victim.name).length, 2);
-  assert.match(stderr, /n\d was terminated by SIGKILL \(not planned\)/);
+  assertShows(stderr, eventText(exit));
   const verdict = readVerdict(run);
   assert.deepEqual(
     verdict.checks.map((check) => [check.check, check.verdict]),

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { temporaryDirectory } from "../../harness/cluster/support.ts";
 import { faultline } from "../../support/faultline.ts";
+import { assertShows } from "../../support/shown.ts";
 
 test("every combination runs with its settings, and the folder has the result and its charts", async (t) => {
   const out = temporaryDirectory(t);
@@ -28,6 +29,5 @@ test("every combination runs with its settings, and the folder has the result an
     );
   }
   assert.equal(metrics[0].name, "request.s.throughput");
-  for (const file of ["vary.html", "charts.svg"])
-    assert.match(read(file), /over keys.count.*request.s.throughput|request.s.throughput.*over keys.count/s);
+  for (const file of ["vary.html", "charts.svg"]) assertShows(read(file), "keys.count", "request.s.throughput");
 });

@@ -3,9 +3,11 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { readPlan, readSamples } from "../../../src/harness/stored/run-files.ts";
+import { roundTripWarning } from "../../../src/harness/model/round-trip-warning.ts";
+import { readEvents, readPlan, readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { Workspace } from "../../support/faultline.ts";
 import { nightlyCases } from "../../support/nightly.ts";
+import { assertShows, warningsAbout } from "../../support/shown.ts";
 import { findReal } from "../../toxiproxy/servers.ts";
 
 const PLAN = `
@@ -29,8 +31,8 @@ test("a run with packet loss keeps the fractions, and shows the measured round t
   const [{ requestedMs, measuredMs }, ...others] = readSamples(run).environment.roundTrips;
   assert.deepEqual([requestedMs, typeof measuredMs, others], [1.2, "number", []]);
   for (const output of [stderr + stdout, readFileSync(join(run, "report.html"), "utf8")]) {
-    assert.ok(output.includes(`1.2 ms (measured ${measuredMs} ms)`));
-    assert.ok(output.includes("0.3 ms delay"));
+    assert.match(output, new RegExp(`1\\.2 ms [^\\d<]*${RegExp.escape(`${measuredMs} ms`)}`));
+    assertShows(output, "0.3 ms");
   }
 });
 
@@ -42,10 +44,23 @@ test("with Shopify's proxy, a run passes but warns of each delay that was rounde
   t.after(() => place.remove());
   const { code, stdout, stderr } = await place.run("--proxy", "toxiproxy", "--json").ended;
   assert.equal(code, 0, stderr + stdout);
-  const notes = JSON.stringify(JSON.parse(stdout).verdict.outcome.notes);
-  assert.match(notes, /took 0 ms instead of 0\.4 ms; Shopify/);
-  assert.match(notes, /the delay was 1 ms instead of 0\.3 ms/);
-  assert.match(notes, /the delay was 1 ms instead of 1 ms \(± 0\.4 ms\)/);
+  const { samples, verdict } = JSON.parse(stdout);
+  const { roundTrips, path } = samples.environment;
+  assert.deepEqual(
+    roundTrips.map(({ requestedMs, measuredMs }) => [requestedMs, measuredMs]),
+    [[0.4, 0]],
+  );
+  const notes = verdict.outcome.notes.map(({ summary }) => summary).join("\n");
+  assertShows(notes, roundTripWarning(roundTrips, path));
+  const rounded = readEvents(place.runs()[0])
+    .flatMap(({ figures = [] }) => figures)
+    .filter(({ warning }) => warning);
+  assert.deepEqual(
+    rounded.map(({ value }) => value),
+    [1e6, 1e6],
+  );
+  for (const requested of ["0.3 ms", "1 ms (± 0.4 ms)"])
+    assertShows(notes, rounded.find(({ warning }) => warning.includes(requested))?.warning);
 });
 
 test("a store that skips ReadIndex passes a load without writes, with a warning that a correct one does not get", async (t) => {
@@ -58,6 +73,8 @@ phases: [{ name: steady, open: { ratePerSecond: 50 }, duration: 2s, mix: { get-l
   for (const target of ["mutant:read-locally", ...nightlyCases("ts")]) {
     const { code, stdout, stderr } = await place.run("--target", target).ended;
     assert.equal(code, 0, stderr + stdout);
-    assert.equal(/too fast to have asked a quorum/.test(stdout.replace(/\s+/g, " ")), target !== "ts", stdout);
+    const warnings = warningsAbout("read quorum", readVerdict(place.runs().at(-1)).outcome);
+    assert.equal(warnings.length, target === "ts" ? 0 : 1, stdout);
+    for (const { summary } of warnings) assertShows(stdout, summary);
   }
 });

@@ -68,10 +68,10 @@ test("a missing page, a failing browser and a missing one each get a warning, an
     assert.equal(code, 0);
     assert.match(stderr, warning);
   };
-  await warnsOf({}, /^warning: this result has no page to open\n$/);
-  await warnsOf({ report }, /^warning: cannot open .* ended with exit code 3; set BROWSER .*\n$/);
+  await warnsOf({}, /^warning: [^/]*\n$/);
+  await warnsOf({ report }, /^warning: .*\.html.* 3\b.* BROWSER .*\n$/);
   rmSync(browser.program);
-  await warnsOf({ report }, /^warning: cannot open .* was not found; set BROWSER .*\n$/);
+  await warnsOf({ report }, new RegExp(`^warning: .*\\.html.*${RegExp.escape(browser.program)}\\D* BROWSER .*\n$`));
 });
 
 test("report --open ends while the browser goes on", async (t) => {

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { PACKAGE_FOLDER } from "../../../src/harness/host/package.ts";
 import { FAULTLINE, SMALL_PLAN, Workspace } from "../../support/faultline.ts";
+import { patternOf } from "../../support/shown.ts";
 
 const place = new Workspace();
 after(() => place.remove());
@@ -37,11 +38,11 @@ function assertRefused(args: readonly string[], name: string, message: RegExp, i
 
 test("a usage error changes no file of the user's, whenever it is found", () => {
   const notes = file("notes.md", "### ✅ Done\n\nMy notes.\n");
-  assertRefused(["run", "--markdown", notes], notes, /missing argument/);
+  assertRefused(["run", "--markdown", notes], notes, /\bplan\b/);
   assertRefused(["run", "--junit", notes, "--seed", "x"], notes, /--seed/);
   assertRefused(["run", "nowhere.yaml", "--bencher", notes], notes, /nowhere/);
-  assertRefused(["run", "--markdown", "small.yaml"], "small.yaml", /missing argument/);
-  assertRefused(["bench", "capacity", "--junit", "small.yaml"], "small.yaml", /which is a plan/);
+  assertRefused(["run", "--markdown", "small.yaml"], "small.yaml", /\bplan\b/);
+  assertRefused(["bench", "capacity", "--junit", "small.yaml"], "small.yaml", /^--junit .*small\.yaml.*\bplan\b/);
 });
 
 test("a valid command replaces another program's file, and a usage error the results of any release", () => {
@@ -63,19 +64,19 @@ test("no output replaces a plan, suite, pack or history, under any name", () => 
   symlinkSync("small.yaml", pathOf("link.md"));
   linkSync(place.plan, pathOf("hard.md"));
   for (const [name, kind] of [
-    ["link.md", "a plan"],
-    ["hard.md", "a plan"],
-    ["./run/../run/plan.json", "a plan"],
-    [file("draft.txt", `${SMALL_PLAN}\nkeys: { oops\n`), "a plan"],
-    [file("utf-16.txt", Buffer.from(`\ufeff${SMALL_PLAN}`, "utf16le")), "a plan"],
-    [file("suite.txt", SUITE), "a suite"],
-    [file("pack.txt", faultline(["pack", "run"]).stdout), "a pack"],
-    [file("jepsen.txt", "{:type :invoke, :f :read, :value nil, :process 0}\n"), "a history"],
-    [file("nights.txt", readFileSync(SUITE_HISTORY)), "a history"],
-    ["run/history.jsonl.gz", "a history"],
-    ["run/samples.json", "a part of a run folder"],
+    ["link.md", "plan"],
+    ["hard.md", "plan"],
+    ["./run/../run/plan.json", "plan"],
+    [file("draft.txt", `${SMALL_PLAN}\nkeys: { oops\n`), "plan"],
+    [file("utf-16.txt", Buffer.from(`\ufeff${SMALL_PLAN}`, "utf16le")), "plan"],
+    [file("suite.txt", SUITE), "suite"],
+    [file("pack.txt", faultline(["pack", "run"]).stdout), "pack"],
+    [file("jepsen.txt", "{:type :invoke, :f :read, :value nil, :process 0}\n"), "history"],
+    [file("nights.txt", readFileSync(SUITE_HISTORY)), "history"],
+    ["run/history.jsonl.gz", "history"],
+    ["run/samples.json", "run folder"],
   ] as const)
-    assertRefused([...NO_LAUNCH, "--junit", name], name, new RegExp(`^--junit would replace .*, which is ${kind}`));
+    assertRefused([...NO_LAUNCH, "--junit", name], name, new RegExp(`^--junit .*${RegExp.escape(name)}.*\\b${kind}`));
 });
 
 test("no output replaces an input of its command", () => {
@@ -83,7 +84,7 @@ test("no output replaces an input of its command", () => {
   const plugin = file("plugin.mjs", "export default {};\n");
   file("plugged.yaml", `${SMALL_PLAN}plugins: [./${plugin}]\n`);
   file("suite.yaml", SUITE.replace("small", "plugged"));
-  const message = /which is an input of this command/;
+  const message = /^--(markdown|junit) .*\binput\b/;
   assertRefused([...NO_LAUNCH, "--thresholds", limits, "--markdown", pathOf(limits)], limits, message);
   assertRefused(["run", "small.yaml", "--target", `etcd=./${plugin}`, "--junit", plugin], plugin, message);
   assertRefused(["suite", "suite.yaml", "--trust", "--junit", plugin], plugin, message);
@@ -91,28 +92,28 @@ test("no output replaces an input of its command", () => {
 });
 
 test("pack --out replaces an earlier pack only if it is of the same run", () => {
-  assertRefused(["pack", "run", "--out", "small.yaml"], "small.yaml", /^--out would replace .*a plan/);
-  assertRefused(["pack", "run", "--out", "run/verdict.json"], "run/verdict.json", /a part of a run folder/);
+  assertRefused(["pack", "run", "--out", "small.yaml"], "small.yaml", /^--out .*small\.yaml.*\bplan\b/);
+  assertRefused(["pack", "run", "--out", "run/verdict.json"], "run/verdict.json", /^--out .*verdict\.json.*run folder/);
   file("bug.yaml", "old\n");
   for (let i = 0; i < 2; i++) assert.equal(faultline(["pack", "run", "--out", "bug.yaml"]).status, 0);
   file("bug.yaml", read("bug.yaml").replace(/^ {2}run: .*/m, "  run: another"));
-  assertRefused(["pack", "run", "--out", "bug.yaml"], "bug.yaml", /which is a pack/);
+  assertRefused(["pack", "run", "--out", "bug.yaml"], "bug.yaml", /^--out .*bug\.yaml.*\bpack\b/);
 });
 
 test("a folder with another program's index.html or history is refused before anything is written", () => {
   file("tiny.yaml", SUITE);
   mkdirSync(pathOf("shard"));
   cpSync(SUITE_HISTORY, pathOf("shard/history.jsonl"));
-  const message = /was not written by faultline/;
   for (const name of ["index.html", "history.jsonl", "carry-over.txt"]) {
     const out = `site-${name}`;
     mkdirSync(pathOf(out));
     const own = file(`${out}/${name}`, "<title>faultline: my notes</title>\n");
+    const message = patternOf(own);
     assertRefused(["suite", "tiny.yaml", "--out", out], own, message);
     assertRefused(["merge", "shard", "--out", out], own, message);
     assert.deepEqual(readdirSync(pathOf(out)), [name]);
   }
-  assertRefused(["report", "shard"], file("shard/index.html", "<h1>My site</h1>\n"), message);
+  assertRefused(["report", "shard"], file("shard/index.html", "<h1>My site</h1>\n"), /shard\/index\.html/);
   file("shard/index.html", "<title>faultline: nights</title>\n");
   for (let i = 0; i < 2; i++) assert.equal(faultline(["report", "shard"]).status, 0);
 });

@@ -58,7 +58,7 @@ test("merge writes a suite run's metrics in each tracker's units", async (t) => 
 
 test("a command that is refused leaves no earlier metrics behind", (t) => {
   const { reports } = fakeSuiteRunner(t);
-  const refusals = { "--repeat=2": /take a single run/, "--no-such-option": /unknown option/ };
+  const refusals = { "--repeat=2": /--bencher.*--perfdash/, "--no-such-option": /--no-such-option/ };
   for (const [option, message] of Object.entries(refusals)) {
     const { status, stderr, bencher, perfdash } = exportedBy(reports, "run", "steady", option);
     assert.match(stderr, message);

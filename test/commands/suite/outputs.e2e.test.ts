@@ -7,6 +7,7 @@ import { faultlineVersion } from "../../../src/harness/host/package.ts";
 import { qualifiedText } from "../../../src/harness/model/qualifier-texts.ts";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
 import { Faultline, faultline, Workspace } from "../../support/faultline.ts";
+import { assertShows, reasonsOf } from "../../support/shown.ts";
 
 const PLAN = `
 name: tiny
@@ -42,9 +43,10 @@ test("a missed --thresholds entry shows in every output, and gives exit code 1",
   assert.equal(runs[0]?.build?.version, faultlineVersion());
   assert.match(runs[0]?.version ?? "", /^etcd-ts[^,]*$/);
   assert.deepEqual(
-    runs.map(({ plan, target, outcome, times, headline }) => [plan, target, outcome, times, headline]),
-    [["tiny.yaml", "ts", "failed", 3, "put.steady.errors < 0%: missed in 3 of 3 runs"]],
+    runs.map(({ plan, target, outcome, times }) => [plan, target, outcome, times]),
+    [["tiny.yaml", "ts", "failed", 3]],
   );
+  assert.match(runs[0].headline, /^put\.steady\.errors < 0%\D+3\D+3\b/);
   assert.deepEqual(
     runs[0]?.figures.map(({ name, value }) => [name, value > 1_000]),
     [["put.steady.p50", true]],
@@ -52,22 +54,22 @@ test("a missed --thresholds entry shows in every output, and gives exit code 1",
   const command = runs[0]?.command ?? "";
   assert.match(command, /--threshold 'put\.steady\.errors < 0%' --label rc1 --seed \d+$/);
 
-  assert.match(
-    stderr,
-    /^::error title=faultline tiny\.yaml on ts::tiny\.yaml on ts: put\.steady\.errors < 0%25: missed in 3 of 3 runs/m,
-  );
+  const [{ subject, summary: missed }] = outcome.reasons;
+  assertShows(missed, "tiny.yaml", runs[0].headline);
+  assertShows(stderr, `::error title=faultline ${subject}::${missed.replaceAll("%", "%25")}`);
   const xml = readFileSync(junit, "utf8");
   assert.match(xml, /<testsuite name="faultline own" tests="1" failures="1" errors="0" skipped="0" /);
   // A stall of the host adds a caveat, which the JSON has as a qualifier.
-  const missed = "tiny.yaml on ts: put.steady.errors < 0%: missed in 3 of 3 runs";
-  const message = /name="tiny\.yaml on ts" time="[1-9][\d.]+"><failure message="([^"]*)">/.exec(xml)?.[1];
+  const message = new RegExp(`name="${RegExp.escape(subject)}" time="[1-9][\\d.]+"><failure message="([^"]*)">`).exec(
+    xml,
+  )?.[1];
   assert.equal(
     message?.replaceAll("&lt;", "<").replaceAll("&#39;", "'"),
     qualifiedText(missed, outcome?.reasons[0]?.qualifiers),
   );
   const text = readFileSync(markdown, "utf8");
-  assert.match(text, /^### ❌ FAIL: tiny\.yaml on ts: put\.steady\.errors .*; 0 of 1 passed, 1 failed/);
-  const row = /\| put\.steady\.p50 of tiny\.yaml on ts \| (\S*?)[\d.,]+ [µm]s \| none yet \|/.exec(text);
+  assertShows(/^### ❌ FAIL: .*/.exec(text)[0], JSON.parse(stdout).headline);
+  const row = /\| put\.steady\.p50 [^|]*tiny\.yaml[^|]*\| (\S*?)[\d.,]+ [µm]s \|[^|\d]*\|/.exec(text);
   assert.ok(row !== null, text);
   assert.equal(row[1]?.endsWith("~"), runs[0]?.figures[0]?.caveat !== undefined);
   assert.ok(text.includes(`repeat: ${command}\n\`\`\``), text);
@@ -98,7 +100,9 @@ test("--list runs nothing, and --only stays out of the suite's history and passe
   );
   assert.equal(code, 3, stdout);
   assert.deepEqual(JSON.parse(stdout).only, ["tiny.yaml"]);
-  assert.match(readFileSync(junit, "utf8"), /<error [^>]*A partial run/);
+  const { outcome } = JSON.parse(stdout);
+  assert.deepEqual(reasonsOf(outcome), ["partial-suite"]);
+  assertShows(/<error [^>]*/.exec(readFileSync(junit, "utf8"))[0], outcome.reasons[0].summary);
   assert.deepEqual(readdirSync(out), ["partial"]);
 });
 

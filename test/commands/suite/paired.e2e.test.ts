@@ -3,9 +3,11 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { DIAGNOSIS_TITLES } from "../../../src/harness/report/text/paired-steps.ts";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
 import { nightlyTest } from "../../support/nightly.ts";
+import { assertShows } from "../../support/shown.ts";
 
 const place = new Workspace();
 after(() => place.remove());
@@ -27,7 +29,7 @@ test("the shipped nightly suite has its comparison only with a previous build", 
   assert.match(await listWith("--against", "ts"), /^compare paired /m);
   const alone = await listWith();
   assert.doesNotMatch(alone, /^compare paired /m);
-  assert.match(alone, /^Left out unless --against .*compare paired/m);
+  assert.match(alone, /^.*--against .*compare paired/m);
 });
 
 nightlyTest(
@@ -42,7 +44,7 @@ nightlyTest(
     const { code, stdout, stderr } = await faultline("suite", suite, ...builds, "--seed", "1", ...outputs);
     assert.equal(code, 1, stderr + stdout);
     for (const text of [stdout, readFileSync(markdown, "utf8")])
-      assert.match(text.replace(/\s+/g, " "), /Look for the cause under .* If the change is intended/);
+      assertShows(text, DIAGNOSIS_TITLES.server, "limit: list.steady.p50");
     const { pinned, changes } = readSuiteHistory(place.reports).suiteRuns[0].runs[0].comparison;
     assert.equal(pinned.target, "ts");
     assert.equal(changes.find(({ metric }) => metric === "list.steady.p50").status, "FAIL");
@@ -62,18 +64,15 @@ nightlyTest("a costly keepalive fails a suite, until its printed lines accept it
   assert.match(command, / --set 'costs.cases=\[keepalive\]'$/);
   assert.ok(comparison.changes.some(({ metric, status }) => metric.startsWith("cost.keepalive.") && status === "FAIL"));
   const { headline } = JSON.parse(readFileSync(join(out, report, "../comparison.json"), "utf8"));
-  const step = "Look for the cause under";
   const pages = ["index.html", report].map((page) => readFileSync(join(out, page), "utf8"));
-  const inWords = headline.replace(
-    "mutant:costly-keepalive, compared with ts",
-    "this build, compared with the previous build",
-  );
+  // The dashboard calls the builds by their roles, from where the headline first names one.
+  const finding = headline.slice(0, headline.indexOf("mutant:costly-keepalive"));
   for (const [output, sentence] of [
     [stdout, headline],
-    [pages[0], inWords],
+    [pages[0], finding],
     [pages[1], headline],
   ])
-    assert.ok(output.includes(sentence) && output.includes(step), stdout);
+    assertShows(output, sentence, DIAGNOSIS_TITLES.profile);
   assert.ok(comparison.costs.get.ratios.syncs > 0);
 
   const known = join(place.folder, "known-costs.yaml");

@@ -3,8 +3,11 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { runSubject, type SuiteEntry } from "../../../src/harness/model/suite-run.ts";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
+import { sameBuildText } from "../../../src/harness/targets/same-build.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
+import { assertShows, reasonsOf } from "../../support/shown.ts";
 
 const timeout = 180_000;
 const PLAN = `
@@ -29,16 +32,18 @@ async function runSuite(t: TestContext, entries: object, ...builds: string[]) {
   const { code, stdout, stderr } = await faultline("suite", suite, ...options);
   const [suiteRun] = readSuiteHistory(place.reports).suiteRuns;
   assert.ok(suiteRun !== undefined, stderr);
-  return { code, output: stderr + stdout, runs: suiteRun.runs };
+  const reasonOf = (run: SuiteEntry) => suiteRun.outcome.reasons.find(({ subject }) => subject === runSubject(run));
+  const runs = suiteRun.runs.map((run) => ({ ...run, reason: reasonOf(run) }));
+  return { code, output: stderr + stdout, runs, outcome: suiteRun.outcome };
 }
 
 test("a bug of the previous build is no failure of the target", { timeout }, async (t) => {
   const compare = [{ plan: "small.yaml", set: { members: 3 } }];
-  const { code, output, runs } = await runSuite(t, { compare }, "ts", "mutant:read-locally");
+  const { code, output, runs, outcome } = await runSuite(t, { compare }, "ts", "mutant:read-locally");
   assert.equal(code, 3, output);
   assert.deepEqual([runs[0].outcome, runs[0].comparison], ["inconclusive", undefined]);
-  assert.match(runs[0].headline, /^On the previous build mutant:read-locally: /);
-  assert.doesNotMatch(output, /No result for/);
+  assert.deepEqual(new Set(reasonsOf(outcome)), new Set(["previous-failed"]), output);
+  assertShows(runs[0].headline, "mutant:read-locally");
 });
 
 test("each kind of entry names a previous build that does not start", { timeout }, async (t) => {
@@ -46,14 +51,19 @@ test("each kind of entry names a previous build that does not start", { timeout 
   const upgrade = await runSuite(t, { upgrades: [UPGRADE] }, "etcd=SCRIPT", "etcd=SCRIPT");
   assert.deepEqual([code, upgrade.code], [69, 69], output + upgrade.output);
   assert.equal(runs.length, 2);
-  for (const { headline } of [...runs, ...upgrade.runs]) assert.match(headline, /^On the previous build etcd=\S+: n1 /);
+  for (const { headline, reason } of [...runs, ...upgrade.runs]) {
+    assert.deepEqual([reason.kind, reason.isOfPreviousBuild], ["environment", true]);
+    assert.match(headline, /etcd=\S+ n1 /);
+  }
 });
 
 test("a target that is missing or does not start is not taken for the previous build", { timeout }, async (t) => {
   const { runs } = await runSuite(t, { compare: [COSTS] }, "etcd=SCRIPT", "ts");
   const upgrade = await runSuite(t, { upgrades: [UPGRADE] }, "etcd=SCRIPT-absent", "etcd=SCRIPT");
+  for (const { reason } of [runs[0], upgrade.runs[0]])
+    assert.deepEqual([reason.kind, reason.isOfPreviousBuild], ["environment", undefined]);
   assert.match(runs[0].headline, /^n1 /);
-  assert.match(upgrade.runs[0].headline, /^\S+-absent is not an executable program/);
+  assert.match(upgrade.runs[0].headline, /^\S+-absent /);
 });
 
 test("a failure is the previous build's until the upgrade begins, and counts from then on", { timeout }, async (t) => {
@@ -66,6 +76,6 @@ test("a failure is the previous build's until the upgrade begins, and counts fro
   assert.equal(code, 1, output);
   const [begun, prevented] = runs;
   assert.deepEqual([begun.outcome, prevented.outcome], ["failed", "inconclusive"]);
-  assert.match(prevented.headline, /^On the previous build ts: /);
-  assert.match(output, /Both sides are ts, with the same settings/);
+  assert.equal(prevented.reason.cause, "previous-failed");
+  assertShows(output, sameBuildText("ts", "ts"));
 });

@@ -22,15 +22,15 @@ test("a missing target comes first, and stops a suite only at a terminal", async
   const suite = await suiteWith({ targets: ["ts", "etcd=./mistyped"], thresholds: ["request.run.p99.99 < 1s"] });
   const warnings = await warningsAtStart(suite, UNATTENDED);
   assert.equal(warnings.length, 3);
-  assert.match(warnings[0], /^the target etcd=\S*mistyped is missing/);
-  assert.match(warnings[2], /^trial: request\.run\.p99\.99 < 1s is likely to be INCONCLUSIVE/);
-  await assert.rejects(warningsAtStart(suite, INTERACTIVE), { exitCode: 69, message: /mistyped is missing/ });
+  assert.match(warnings[0], /\betcd=\S*mistyped\b/);
+  assert.match(warnings[2], /^trial: request\.run\.p99\.99 < 1s .*INCONCLUSIVE/);
+  await assert.rejects(warningsAtStart(suite, INTERACTIVE), { exitCode: 69, message: /mistyped/ });
   assert.equal((await warningsAtStart(suite, { ...INTERACTIVE, isInPods: true })).length, 1);
 });
 
 test("a missing reference build stops nothing", async () => {
   const warnings = await warningsAtStart(await suiteWith({ reference: "etcd=./mistyped" }), INTERACTIVE);
-  assert.match(warnings.join("\n"), /^the reference build \S+ is missing: .*$/);
+  assert.match(warnings.join("\n"), /^.*\breference\b.*mistyped.*$/);
 });
 
 test("a release is missing unless Go can build it, and no program of the file is run to find out", async (t) => {
@@ -38,7 +38,10 @@ test("a release is missing unless Go can build it, and no program of the file is
   const environment = { ...NO_DOWNLOADS, PATH: folder, HOME: folder, XDG_CACHE_HOME: folder };
   const targets = ["etcd@3.7.3", "kine", "grpc-proxy", "etcd=~/go", `ts=${folder}/absent`];
   const suite = await suiteWith({ targets, plans: ["objects"] });
-  const missing = async () => (await missingTargets(suite, environment)).map(({ text }) => text.split(" ")[2]);
+  const missing = async () =>
+    (await missingTargets(suite, environment)).map(({ text }) =>
+      text.split(" ").find((word) => targets.includes(word)),
+    );
   assert.deepEqual(await missing(), targets);
   writeFileSync(join(folder, "go"), `#!/bin/sh\n: > ${folder}/ran\n`, { mode: 0o755 });
   assert.deepEqual(await missing(), targets.slice(-1));
@@ -48,7 +51,7 @@ test("a release is missing unless Go can build it, and no program of the file is
 test("a plan that only the second target refuses is named", async () => {
   const plans = [{ plan: "quickstart", set: { peerTls: true } }];
   const suite = await suiteWith({ targets: ["ts", "grpc-proxy"], plans });
-  assert.match(suiteWarnings(suite).join("\n"), /^quickstart: it cannot run on grpc-proxy: peerTls .*$/);
+  assert.match(suiteWarnings(suite).join("\n"), /^quickstart: .*grpc-proxy: peerTls .*$/);
 });
 
 test("the shipped suites have no warning until their budget is too short, and then name one that fits", async () => {
@@ -57,14 +60,17 @@ test("the shipped suites have no warning until their budget is too short, and th
   const release = await loadSuite("release", { registry: BUILT_IN, against: "ts" });
   assert.deepEqual(suiteWarnings(release), []);
   const [warning] = suiteWarnings({ ...release, budgetMs: 28 * 60_000 });
-  const [, minutes] = /no time for compare steady on ts: allow at least --budget (\d+)m$/.exec(warning);
+  const [, minutes] = /compare steady.* --budget (\d+)m$/.exec(warning);
   assert.deepEqual(suiteWarnings({ ...release, budgetMs: minutes * 60_000 }), []);
 });
 
 test("a user who is not root learns which entries need it, on the builds that they run on", async (t) => {
   t.mock.method(process, "getuid", () => 1001);
+  /** The entries that each warning about root lists. */
   const refused = async (keys: object) =>
-    (await warningsAtStart(await suiteWith(keys), UNATTENDED)).filter((text) => /needs? root/.test(text));
+    (await warningsAtStart(await suiteWith(keys), UNATTENDED)).flatMap(
+      (text) => /\broot\b[^:]*: ([^:`]*)$/.exec(text)?.[1] ?? [],
+    );
   const slow = [
     {
       plan: "steady",
@@ -72,15 +78,11 @@ test("a user who is not root learns which entries need it, on the builds that th
     },
   ];
   assert.deepEqual(await refused({ plans: slow }), []);
-  assert.deepEqual(await refused({ plans: slow, targets: ["ts", "etcd"] }), [
-    "a slow disk needs root, so these entries cannot run: steady",
-  ]);
+  assert.deepEqual(await refused({ plans: slow, targets: ["ts", "etcd"] }), ["steady"]);
   const derived = { against: "ts", compare: ["power"], hunts: [{ plan: "power", name: "hunt", budget: "1m" }] };
-  assert.deepEqual(await refused({ ...derived, bugs: ["etcd-14370", "etcd-15619"] }), [
-    "these plans of old bugs need root, and cannot run: bugs/etcd-14370",
-  ]);
+  assert.deepEqual(await refused({ ...derived, bugs: ["etcd-14370", "etcd-15619"] }), ["bugs/etcd-14370"]);
   const targets = [resolve("test/system/private-network/advertising.yaml")];
   assert.deepEqual(await refused({ ...derived, targets, conformance: true, plans: ["steady", "safety"] }), [
-    "`peerDialing: redirect` needs root, so these entries cannot run: safety, compare power, hunt",
+    "safety, compare power, hunt",
   ]);
 });
