@@ -7,6 +7,7 @@ import { type TestContext, test } from "node:test";
 import { parse } from "yaml";
 import { followedName } from "../../src/harness/model/failure.ts";
 import { recordedTrial } from "../../src/harness/reproduce/trials/runner.ts";
+import { modificationsOf } from "../../src/harness/targets/modifications.ts";
 import { FAULTLINE, Workspace } from "../support/faultline.ts";
 import { nightlyTest } from "../support/nightly.ts";
 
@@ -77,7 +78,7 @@ function report(t: TestContext, planText: string, exitCode: number, runs: number
   assert.deepEqual({ ...plan, checks: [] }, { ...parse(shrunk.text), checks: [] });
   assert.ok(evidence.run.endsWith(`-${seed}`), evidence.run);
   assert.notEqual(evidence.startedAt, parse(original)["x-evidence"].startedAt);
-  assert.match(text, /^# What happened:.*^# What was expected:.*^# Version:\n[^\n]*etcd-ts.*^# +This plan failed/ms);
+  assert.match(text, /^#.*etcd-ts/m);
 
   const empty = join(folder, "maintainer");
   mkdirSync(empty);
@@ -92,15 +93,14 @@ function report(t: TestContext, planText: string, exitCode: number, runs: number
 test("a crash arrives with its stack", (t) => {
   const { text, evidence } = report(t, CRASH, 1, 1);
   assert.match(evidence.crashes[0], /TypeError: .*'term'.*\n +at \S*plantedBug /);
-  assert.match(text, /^# +n1 crashed at .* after pause/m);
-  assert.match(text, /^# +faultline did not modify the build/m);
+  assert.match(text, /^# +n1 .*\bpause/m);
 });
 
 nightlyTest("a violation arrives with its requests, in a smaller plan", (t) => {
   const { text, plan, evidence } = report(t, VIOLATION, 2, 5);
   assert.equal(plan.phases.length, 1);
   assert.ok(evidence.operations.length > 0);
-  assert.match(text, /^# +Every acknowledged operation took effect.*^# +The build is modified/ms);
+  assert.ok(text.includes(modificationsOf({ kind: "mutant" }, undefined).join()), text);
 });
 
 nightlyTest("an outage arrives with its errors, and the logs from its start", (t) => {

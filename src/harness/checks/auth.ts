@@ -26,7 +26,7 @@ interface Carried {
 const AUTH_ERRORS = [ETCD_MESSAGES.permissionDenied, ETCD_MESSAGES.authFailed] as const;
 /** The results of the unauthenticated read, as an `observed` event stores them for each member. */
 const SERVED = "served";
-const REFUSED = "refused";
+export const REFUSED = "refused";
 
 /**
  * Users, roles and the auth setting are replicated state that was set up before the first request. So no member may

@@ -54,6 +54,7 @@ test("nothing excuses a corrupt backup", () => {
   const events = [{ ...OF_ADMIN, kind: "backup-corrupt", bytes: 4096 }, ...fault(1, 35)];
   const [found] = evidenceOf({ events, hostStalls: shortOfCpu(1, 35) });
   assert.deepEqual([found?.kind, found?.outages[0].what], ["liveness", "Snapshot"]);
+  assert.equal(found?.summary, "Liveness failure: a backup of 4096 bytes from n2 does not match its SHA-256");
 });
 
 test("the errors of faults' requests do not count towards the load's error rates", () => {

@@ -54,6 +54,8 @@ const DENIED = "permission denied: etcdserver: permission denied";
 
 test("rejecting an authorized user or serving an unauthenticated client is a violation", async () => {
   assert.equal(await verdictOf(LATE, { n1: false, n2: false }), "valid");
+  const { summary } = await resultOf(LATE, { n1: false, n2: false });
+  assert.equal(summary, "1 authorized request served; 2 members rejected an unauthenticated client.");
   assert.equal(await verdictOf(DENIED, { n1: false }), `invalid: n1 rejected an authorized user: ${DENIED}`);
   assert.equal(await verdictOf(LATE, { n1: false, n2: true }), "invalid: n2 served an unauthenticated client");
 });
@@ -84,7 +86,7 @@ test("a denial in other words is a violation too, but an expired token is none",
 });
 
 test("root's unrecognized error is a doubt only for a forbidden caller, and a call that the store has", async () => {
-  const verdictFor = async (kind: string, caller: string, lacks: string[] = []): Promise<string> => {
+  const resultFor = (kind: string, caller: string, lacks: string[] = []): Promise<CheckResult> => {
     const attempt = { kind: "attempt", caller: "restricted", member: "n1" };
     const entries = [
       { kind: "rights", grants: [] },
@@ -92,9 +94,14 @@ test("root's unrecognized error is a doubt only for a forbidden caller, and a ca
       { ...attempt, request: { kind: "member-remove" }, denial: DENIED },
       { kind: "unrecognized", caller, member: "n2", request: { kind }, error: "not found: none" },
     ].map((data, ns) => ({ type: "custom", name: PERMISSIONS_ENTRY, startNs: ns, endNs: ns, data }));
-    return await verdictOf(LATE, { n1: false }, entries, lacks);
+    return resultOf(LATE, { n1: false }, entries, lacks);
   };
+  const verdictFor = async (...given: Parameters<typeof resultFor>) => (await resultFor(...given)).verdict;
   assert.equal(await verdictFor("member-remove", "restricted"), "unknown");
+  assert.match(
+    (await resultFor("member-remove", "restricted")).summary,
+    /as root: member-remove \("not found: none"\)\./,
+  );
   assert.equal(await verdictFor("member-remove", "restricted", ["member.unknown"]), "valid");
   assert.equal(await verdictFor("member-remove", "restricted", ["member.list"]), "unknown");
   assert.equal(await verdictFor("lease-grant", "restricted"), "valid");

@@ -1,9 +1,11 @@
 /** Whole commands on stores that claim a compaction or a future revision, or that keep API servers from compacting. */
-import { deepEqual, equal, match } from "node:assert/strict";
+import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
+import type { Finding } from "../../../src/harness/model/verdict.ts";
+import { readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
 import { nightlyTest } from "../../support/nightly.ts";
 
@@ -16,20 +18,28 @@ function workspace(t: TestContext, settings: object): Workspace {
 }
 
 function conformance(place: Workspace, target: string, row: string) {
-  return faultline("conformance", "--target", target, "--only", row, "--out", place.reports);
+  return faultline("conformance", "--target", target, "--only", row, "--out", place.reports, "--json");
+}
+
+function findingsOf(place: Workspace): readonly Finding[] {
+  return readVerdict(place.runs()[0]).checks.flatMap(({ findings }) => findings);
 }
 
 test("a store that cancels its up-to-date watchers at each compaction fails a run", async (t) => {
   const place = workspace(t, { compactions: { every: "300ms" }, clients: { deadline: "30s", users: 1 } });
   const { code, stdout, stderr } = await place.run("--target", "mutant:watch-cancelled").ended;
   equal(code, 2, stdout + stderr);
-  match(stdout, /Resumable: wrong cancellation/);
+  ok(
+    findingsOf(place).some((finding) => finding.rule === "Resumable" && finding.class === "wrong cancellation"),
+    stdout,
+  );
 });
 
 nightlyTest("that store is not safe under Kubernetes", async (t) => {
   const { code, stdout, stderr } = await conformance(workspace(t, {}), "mutant:watch-cancelled", "compact");
   equal(code, 2, stdout + stderr);
-  match(stdout, /no, because compact\.watch-synced is wrong/);
+  const { answer, failed } = JSON.parse(stdout).targets[0].verdicts.find(({ profile }) => profile === "kubernetes");
+  deepEqual([answer, failed], ["no", ["compact.watch-synced"]]);
 });
 
 nightlyTest('a store fails that answers "future revision" for one that it has shown to the client', async (t) => {
@@ -38,7 +48,10 @@ nightlyTest('a store fails that answers "future revision" for one that it has sh
   });
   const { code, stdout, stderr } = await place.run("--target", "mutant:future-revision").ended;
   equal(code, 2, stdout + stderr);
-  match(stdout, /wrong error: .*serializable.*future revision/);
+  match(
+    findingsOf(place).find((finding) => finding.class === "wrong error")?.text ?? "",
+    /serializable.*future revision/,
+  );
 });
 
 nightlyTest("a store on which every API server loses passes only with own-compaction", async (t) => {

@@ -95,3 +95,13 @@ test("a hash that the last write has not changed shows no agreement", async () =
   assert.equal(await verdictAfter(null), "valid");
   assert.equal(await verdictAfter("no keys, compacted at 3", "no keys, compacted at 3"), "valid");
 });
+
+test("a hash of 0, or one that the last write has not changed, says nothing", () => {
+  const summaryOf = (hash: string, more: object = {}): string => {
+    const events = [{ atNs: 5, kind: "observed", check: "hashes", members: { n1: hash, n2: hash }, text: "", ...more }];
+    const tables = { header: { members: ["n1", "n2"] }, operations: Operations.of(put), events };
+    return (HASHES.check(tables as unknown as RunHistory, OPTIONS) as CheckResult).summary;
+  };
+  assert.match(summaryOf("0, compacted at 3"), /^Every member reported the hash 0/);
+  assert.match(summaryOf("a", { isConstant: true }), /^The hash is the same before and after the last write/);
+});

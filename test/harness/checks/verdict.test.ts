@@ -331,3 +331,16 @@ test("a write in the final phase is not counted as a final read", () => {
     .get("a", kv("1", 2), 2, { at: [20, 30], phase: "final" });
   match(checkOne("linearizable", history).summary, /^1 operation on 1 key .* and 1 final read:/);
 });
+
+test("a fault that could not be healed is named with the reason", () => {
+  const events = [together(3), { atNs: 1, kind: "fault-unhealed", fault: "stubborn", reason: "it will not go" }];
+  const { outcome } = checkSome(["converged"], { ...written(), events, header: { members: MEMBERS } });
+  const doubt = outcome.reasons.find(({ cause }) => cause === "fault-unhealed");
+  match(doubt.summary, /fault stubborn could not be healed: it will not go$/);
+});
+
+test("a default check that was left out is named with the reason", () => {
+  const denied = [{ check: "hashes", reason: "no HashKV", isDefault: true, cause: "missing-call" }];
+  const { outcome } = combine({ planned: [], checks: [], crashed: [], interruptedBy: null, doubts: [], denied });
+  equal(outcome.notes[0].summary, "The check hashes was left out: no HashKV");
+});

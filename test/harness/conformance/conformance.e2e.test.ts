@@ -18,6 +18,7 @@ import { KV, Lease, Watch } from "../../../src/proto/gen/rpc.ts";
 import { eventually, freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
 import type { Owner } from "../../support/owner.ts";
+import { wrongPartOf } from "./differences.ts";
 
 const place = new Workspace();
 after(() => place.remove());
@@ -67,7 +68,8 @@ describe("faultline conformance", { concurrency: true }, () => {
     assert.match(JSON.stringify(request), /"target":"MOD".*"mod_revision":0.*"request_put"/);
     assert.deepEqual(expected, { succeeded: false, responses: [] });
     assert.match(JSON.stringify(actual), /"succeeded":true/);
-    assert.equal(targets[0]?.verdicts[1]?.summary, "safe under Kubernetes: no, because txn.create-conflict is wrong");
+    const { profile, answer, failed } = targets[0].verdicts[1];
+    assert.deepEqual([profile, answer, failed], ["kubernetes", "no", ["txn.create-conflict"]]);
   });
 
   test("with --against, only a row that the previous build passes can fail", async () => {
@@ -134,7 +136,7 @@ describe("faultline conformance", { concurrency: true }, () => {
     for (const [id, distortion, detail] of DISTORTIONS) {
       const observation = await observe(storeOn(t, distorted(channelTo(url, {}), distortion())), id);
       assert.equal(observation?.status, "wrong", `${id}: ${observation?.detail}`);
-      assert.match(observation.detail, detail);
+      assert.match(wrongPartOf(observation), detail);
     }
   });
 
@@ -156,14 +158,14 @@ describe("faultline conformance", { concurrency: true }, () => {
     });
     for (const [i, [id, channel, expected]] of (
       [
-        ["lease.expiry", onDeletes((event) => [{ ...event, prevKv: null }]), /^wrong: .*prev_kv is absent/],
-        ["compact.watch-delete", onDeletes(() => []), /^wrong: .*events has length 1/],
-        ["range.stream", streamsEndWith(StatusCode.UNKNOWN), /^wrong: .*or UNIMPLEMENTED/],
+        ["lease.expiry", onDeletes((event) => [{ ...event, prevKv: null }]), /^wrong: .*prev_kv null$/],
+        ["compact.watch-delete", onDeletes(() => []), /^wrong: .*events 1$/],
+        ["range.stream", streamsEndWith(StatusCode.UNKNOWN), /^wrong: .*UNKNOWN.*UNIMPLEMENTED/],
         ["range.stream", streamsEndWith(StatusCode.UNIMPLEMENTED), /^unsupported/],
       ] as const
     ).entries()) {
       const observation = await observe(storeOn(t, channel, `/test-${i}/`), id);
-      assert.match(`${observation?.status}: ${observation?.detail}`, expected);
+      assert.match(`${observation?.status}: ${wrongPartOf(observation)}`, expected);
       assert.ok(selectRows({ only: ["kubernetes"] }).some((row) => row.id === id));
     }
   });
@@ -227,19 +229,19 @@ const DISTORTIONS: readonly (readonly [id: string, create: () => Distortion, det
         return path === KV.Put.path ? first : response;
       };
     },
-    /kvs\[0\]\.value is/,
+    /kvs\[0\]\.value /,
   ],
   [
     "consistency.serializable",
     () => (_, request, response) =>
       (request as { serializable?: boolean }).serializable ? atRevision(response as RangeResponse, 1) : response,
-    /header\.revision is 1, expected at least/,
+    /header\.revision 1$/,
   ],
+  ["delivery.progress-not-behind", onProgress((response) => atRevision(response, 1)), /revision 1$/],
   [
-    "delivery.progress-not-behind",
-    onProgress((response) => atRevision(response, 1)),
-    /revision is 1, expected at least/,
+    "delivery.progress-not-ahead",
+    onProgress((response) => atRevision(response, 2 ** 40)),
+    new RegExp(`revision ${2 ** 40}$`),
   ],
-  ["delivery.progress-not-ahead", onProgress((response) => atRevision(response, 2 ** 40)), /expected below/],
   ["watch.progress-request", onProgress(() => null), /no response to 20 progress requests/],
 ];

@@ -1,10 +1,13 @@
 /** A store that differs from etcd is told what to declare, and its differences never hide a harmful failure. */
-import { deepEqual, equal, match } from "node:assert/strict";
+import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import type { ConformanceResult } from "../../../src/harness/conformance/conformance.ts";
+import { sourceName } from "../../../src/harness/model/outcome.ts";
+import { deviationHint } from "../../../src/harness/model/store-traits.ts";
+import { readEvents, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
 import { nightlyTest } from "../../support/nightly.ts";
 import type { Quirk } from "./differing-front-main.ts";
@@ -48,7 +51,8 @@ async function run(target: string, ...options: readonly string[]) {
   const { code, stdout, stderr } = await faultline("run", PLAN, ...args, ...options);
   const folder = join(out, readdirSync(out).find((name) => name.includes("watched")) ?? "");
   const page = readFileSync(join(folder, "report.html"), "utf8");
-  return { code, text: unwrapped(stderr + stdout), folder, page, markdown: readFileSync(`${out}.md`, "utf8") };
+  const markdown = readFileSync(`${out}.md`, "utf8");
+  return { code, text: unwrapped(stderr + stdout), folder, page, markdown, verdict: readVerdict(folder) };
 }
 
 const unwrapped = (text: string): string => text.replaceAll(/\s+/g, " ");
@@ -68,12 +72,22 @@ function conformance(target: string, rows: string, ...args: readonly string[]) {
   );
 }
 
+/** The result of `conformance --json`, with its exit code. */
+async function resultOf(...args: Parameters<typeof conformance>) {
+  const { code, stdout } = await conformance(...args, "--json");
+  return { code, ...(JSON.parse(stdout) as ConformanceResult) };
+}
+
 test("a run leads with a lost event, and names the deviation for an earlier difference", async () => {
-  const { code, text, page, markdown } = await run(storeWith(["later-headers", "lost-event"]));
+  const { code, text, page, markdown, verdict } = await run(storeWith(["later-headers", "lost-event"]));
   equal(code, 2, text);
-  for (const output of [text, markdown]) match(output, /Consistency violation: watch, linearizable/);
-  match(page, /Consistency violation: missed event \(and \d+ more\)/);
-  for (const output of [text, markdown, page]) match(output, /can declare the deviation later-txn-headers/);
+  deepEqual(
+    verdict.outcome.reasons.map((reason) => sourceName(reason, "check")),
+    ["watch", "linearizable"],
+  );
+  for (const output of [text, markdown]) ok(output.includes(verdict.headline), output);
+  match(page.split("</header>")[0], /missed event/);
+  for (const output of [text, markdown, page]) ok(output.includes(deviationHint("later-txn-headers")), output);
   equal(/<article class="incident".*?<h3>\d\. (.*?) </s.exec(page)?.[1], "missed event");
 });
 
@@ -84,26 +98,34 @@ nightlyTest("a run and its stored history pass once the deviation is declared", 
 });
 
 nightlyTest("a run leads with a crash before a difference, which still sets the exit code", async () => {
-  const { code, text, page, markdown } = await run(storeWith(["later-headers", "crash-under-load"]));
+  const { code, text, page, markdown, verdict } = await run(storeWith(["later-headers", "crash-under-load"]));
   equal(code, 2, text);
-  for (const output of [text, markdown, page]) match(output, /crashed [^\n]*\. Consistency violation: linearizable/);
-  match(/<article class="incident".*?<h3>(.*?)</s.exec(page)?.[1] ?? "", /crashed/);
+  const [crash, difference] = [
+    verdict.outcome.reasons[0],
+    verdict.outcome.reasons.find(({ kind }) => kind === "violation"),
+  ];
+  deepEqual([crash.kind, sourceName(difference, "check")], ["crash", "linearizable"]);
+  const inOrder = new RegExp(`${RegExp.escape(verdict.crashed[0])} [^\\n]*linearizable`);
+  for (const output of [verdict.headline, text, markdown, page]) match(output, inOrder);
+  ok(/<article class="incident".*?<h3>(.*?)</s.exec(page)?.[1].includes(verdict.crashed[0]));
 });
 
 nightlyTest("a suite leads with its most harmful entry, not with its first", async () => {
   const targets = [storeWith(["later-headers", "lost-event"])];
   const plans = [planWith("unwatched", ["linearizable"]), { plan: PLAN, name: "watched" }];
   const suite = fileWith({ name: "two", budget: "5m", mustFail: null, targets, plans });
-  const { code, stdout, stderr } = await faultline("suite", suite, "--out", place.reports, "--trust");
+  const { code, stdout, stderr } = await faultline("suite", suite, "--out", place.reports, "--trust", "--json");
   equal(code, 2, stdout + stderr);
-  match(unwrapped(stdout), /FAIL two, [^:]*: watched on \S+: Consistency violation \(watch\).*0 of 2 passed/);
+  const { headline, outcome } = JSON.parse(stdout);
+  deepEqual([...new Set(outcome.reasons.map(({ subject }) => subject.split(" ")[0]))].length, 2);
+  match(headline, /\bwatched .*\bwatch\b/);
 });
 
 test("conformance suggests revision-gaps for lease grants, and lacks only for what is refused", async () => {
   const target = storeWith(["lease-revisions", "odd-errors", "no-sorting"]);
   const rows =
     "range.missing,range.sort-target,key.consecutive-revisions,lease.attach,lease.time-to-live,lease.keep-alive";
-  const [result] = (JSON.parse((await conformance(target, rows, "--json")).stdout) as ConformanceResult).targets;
+  const [result] = (await resultOf(target, rows)).targets;
   deepEqual(result.observed, { lacks: ["range.sort-target"], deviations: ["revision-gaps"] });
   deepEqual(
     result.rows.map(({ difference }) => difference?.kind),
@@ -112,39 +134,51 @@ test("conformance suggests revision-gaps for lease grants, and lacks only for wh
 });
 
 nightlyTest("conformance fails a store whose Put truncates a large value", async () => {
-  const { code, stdout } = await conformance(storeWith(["short-puts"]), "key.large-value");
-  equal(code, 2, stdout);
-  match(unwrapped(stdout), /key.large-value is wrong/);
+  const { code, targets } = await resultOf(storeWith(["short-puts"]), "key.large-value");
+  deepEqual([code, targets[0].rows[0].status], [2, "wrong"]);
 });
 
 nightlyTest("conformance leads with a lost event, then a crash, and then a difference", async () => {
   const target = storeWith(["lease-revisions", "crash-on-leases", "lost-event"]);
-  const { code, stdout } = await conformance(target, "key.consecutive-revisions,lease.list,delivery.complete");
-  equal(code, 2, stdout);
-  match(
-    unwrapped(stdout),
-    /most harmful is delivery.complete .*\(lease.list\) is crashing.*consecutive-revisions.*deviation revision-gaps/,
+  const { code, outcome } = await resultOf(target, "key.consecutive-revisions,lease.list,delivery.complete");
+  equal(code, 2);
+  deepEqual(
+    outcome.reasons
+      .filter(({ source }) => source?.type === "row")
+      .map(({ subject, kind, declarable }) => [subject, kind, declarable?.[0].deviation]),
+    [
+      ["delivery.complete", "violation", undefined],
+      ["lease.list", "crash", undefined],
+      ["key.consecutive-revisions", "violation", "revision-gaps"],
+    ],
   );
 });
 
 test("a hash that never changes, and a compaction that changes nothing, are no evidence", async () => {
   const faults = "faults=[{ compact: { every: 200ms, keep: 1 }, phase: steady }]";
   const store = storeWith(["constant-hash", "ignored-compaction"], {}, 2);
-  const { code, text } = await run(store, "--set", "checks=[hashes]", "--set", faults, "--verbose");
+  const { code, text, folder, verdict } = await run(store, "--set", "checks=[hashes]", "--set", faults);
   equal(code, 3, text);
-  match(text, /hashes: The hash is the same before and after the last write/);
-  match(text, /\S+ acknowledged the compaction at revision \d+, but still serves/);
+  const events = readEvents(folder);
+  deepEqual(
+    [verdict.checks[0].verdict, events.findLast(({ kind }) => kind === "observed").isConstant],
+    ["unknown", true],
+  );
+  const { cause, reason } = events.find(({ kind }) => kind === "fault-unproven");
+  equal(cause, "no-effect");
+  match(reason, /revision \d+/);
 });
 
 test("with --profile kubernetes, only the answer yes passes, unless there is a previous build", async () => {
   const store = storeWith(["no-pages"], { lacks: ["range.limit"] });
   const profile = ["--profile", "kubernetes"];
-  const unknown = await conformance(store, "range.key", ...profile);
-  equal(unknown.code, 3, unknown.stdout);
-  match(unknown.stdout, /^INCONCLUSIVE .* safe under Kubernetes: unknown/m);
+  const answerTo = async (rows: string) => {
+    const { code, targets } = await resultOf(store, rows, ...profile);
+    const { answer, failed } = targets[0].verdicts.find((verdict) => verdict.profile === "kubernetes");
+    return [code, answer, failed];
+  };
+  deepEqual(await answerTo("range.key"), [3, "unknown", []]);
   const rows = "range.key,range.limit";
-  const no = await conformance(store, rows, ...profile);
-  equal(no.code, 1, no.stdout);
-  match(no.stdout, /^FAIL .* safe under Kubernetes: no, because range.limit is unsupported/m);
+  deepEqual(await answerTo(rows), [1, "no", ["range.limit"]]);
   for (const args of [[], [...profile, "--against", store]]) equal((await conformance(store, rows, ...args)).code, 0);
 });

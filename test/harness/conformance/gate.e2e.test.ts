@@ -48,36 +48,37 @@ async function conformance(target: string, ...args: readonly string[]) {
   const { targets, outcome } = JSON.parse(stdout) as ConformanceResult;
   const [{ rows, inapplicable }] = targets;
   const reasons = outcome.reasons.map(({ summary }) => summary).join("\n");
-  return { code, outcome, reasons, inapplicable, states: rows.map(stateOf) };
+  return { code, outcome, reasons, inapplicable, rows, states: rows.map(stateOf) };
 }
 
 describe("hangs and crashes", { concurrency: 2 }, () => {
   test("a hang that repeats fails, and the later rows get a new cluster", async () => {
-    const { code, states, reasons, outcome } = await conformance(storeWith("hang"), ...THREE_ROWS);
+    const { code, states, reasons, outcome, rows } = await conformance(storeWith("hang"), ...THREE_ROWS);
     deepEqual([code, states], [1, ["supported", "hanging", "supported"]], reasons);
-    match(reasons, /^range.missing is hanging: KV.\w+: DEADLINE_EXCEEDED .*, and again on a new cluster$/);
+    deepEqual(rows[1].repeated, { after: [] });
+    match(rows[1].detail, /KV.\w+: DEADLINE_EXCEEDED/);
     deepEqual(failuresIn(outcome.reasons), [{ kind: "violation", check: "row", rule: "range.missing", class: "hang" }]);
   });
 
   test("a crash is named with its row and its signature", async () => {
-    const { code, states, reasons } = await conformance(storeWith("crash"), ...THREE_ROWS);
+    const { code, states, reasons, rows } = await conformance(storeWith("crash"), ...THREE_ROWS);
     deepEqual([code, states], [1, ["supported", "crashing", "supported"]], reasons);
-    match(reasons, /^During range.missing, \S+ crashed: .*no slot 17, and again on a new cluster\n/);
+    deepEqual(rows[1].repeated, { after: [] });
+    match(reasons, /^.*range.missing.*no slot 17/);
   });
 
   nightlyTest("a single hang is inconclusive, and a single crash fails", async () => {
     const hung = await conformance(storeWith("hang-once"), ...THREE_ROWS);
     deepEqual([hung.code, hung.states[1]], [3, "not-tested"]);
     const crashed = await conformance(storeWith("crash-once"), ...THREE_ROWS);
-    equal(crashed.code, 1);
-    match(crashed.reasons, /no slot 17\n/);
+    deepEqual([crashed.code, crashed.rows[1].repeated], [1, undefined]);
+    match(crashed.reasons, /no slot 17/);
   });
 
   nightlyTest("a hang that needs earlier rows fails, unless the previous build has it too", async () => {
     const against = (old: string) => conformance(storeWith("hang-later"), ...THREE_ROWS, "--against", storeWith(old));
-    const { code, reasons } = await against("none");
-    equal(code, 1);
-    match(reasons, /that first ran the 1 row before it$/);
+    const { code, rows } = await against("none");
+    deepEqual([code, rows.flatMap(({ repeated }) => repeated?.after.length ?? [])], [1, [1]]);
     equal((await against("hang-later")).code, 0);
   });
 
@@ -104,7 +105,7 @@ describe("hangs and crashes", { concurrency: 2 }, () => {
     writeFileSync(file, JSON.stringify(suite));
     const { code, stdout } = await faultline("suite", file, "--target", target, "--out", place.reports);
     equal(code, 0, stdout);
-    match(stdout, /During range.missing/);
+    match(stdout, /range.missing.*no slot 17/s);
   });
 });
 
@@ -117,16 +118,20 @@ describe("the JSON gateway", { concurrency: 2 }, () => {
 
   test("a store may lack it, but not lose it", async () => {
     const { code, inapplicable } = await conformance(storeWith("no-gateway"), ...GATEWAY);
-    deepEqual([code, inapplicable], [0, [{ id: "gateway.range.key", reason: "gateway.served does not pass" }]]);
+    deepEqual([code, inapplicable.map(({ id }) => id)], [0, ["gateway.range.key"]]);
+    match(inapplicable[0].reason, /gateway\.served/);
     const lost = await conformance(storeWith("no-gateway"), ...GATEWAY, "--against", storeWith("none"));
     equal(lost.code, 1);
-    match(lost.reasons, /^gateway.served is unsupported[^\n]*$/);
+    deepEqual(
+      lost.outcome.reasons.map(({ failures }) => failures),
+      [[{ kind: "violation", check: "row", rule: "gateway.served", class: "unsupported" }]],
+    );
   });
 
   nightlyTest("a renamed field is wrong, unless the previous build has no gateway", async () => {
-    const { code, reasons } = await conformance(storeWith("camel-case"), ...GATEWAY);
-    equal(code, 2);
-    match(reasons, /^gateway.range.key is wrong: .*kvs.0.mod_revision has another name$/);
+    const { code, outcome, reasons } = await conformance(storeWith("camel-case"), ...GATEWAY);
+    deepEqual([code, outcome.reasons.map(({ subject }) => subject)], [2, ["gateway.range.key"]]);
+    match(reasons, /kvs.0.mod_revision/);
     equal((await conformance(storeWith("camel-case"), ...GATEWAY, "--against", storeWith("no-gateway"))).code, 0);
   });
 });

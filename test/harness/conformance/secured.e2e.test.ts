@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { after, test } from "node:test";
 import type { ConformanceResult } from "../../../src/harness/conformance/conformance.ts";
+import { FEATURE_NAMES } from "../../../src/harness/model/security.ts";
 import { ETCD_ARGUMENTS } from "../../../src/harness/targets/security.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
 
@@ -61,29 +62,36 @@ test("etcd-ts supports every row, and no output has a private key", async () => 
 test("a store that checks neither certificates nor tokens fails each kind of row", async () => {
   const file = targetFile("lax", { ...ETCD_ARGUMENTS, mutualTls: [], revocationList: [] }, LAX_TOKENS);
   const only = "tls.no-certificate,tls.foreign,tls.expired,tls.split-revoked,tls.common-name,token";
-  const { code, lines, crashed } = await conformance(file, only);
-  const accepted = "KV.Range: succeeded, expected 'etcdserver: invalid auth token'";
-  assert.deepEqual(lines, [
-    "tls.no-certificate wrong: GET /version: the client listener admitted a caller with no certificate over TLSv1.3",
-    "tls.foreign wrong: GET /version: the client listener admitted a caller with a self-signed certificate over TLSv1.3",
-    "tls.expired wrong: GET /version: the client listener admitted a caller with an expired certificate over TLSv1.3",
-    "tls.split-revoked wrong: GET /version: the HTTP listener admitted a caller with a revoked certificate over TLSv1.3",
-    "tls.common-name unsupported: KV.Range: INVALID_ARGUMENT 'etcdserver: user name is empty'",
-    `token.forged wrong: with a token that another key has signed, ${accepted}`,
-    `token.expired wrong: with an expired token, ${accepted}`,
-    `token.no-user wrong: with a token that has no username, ${accepted}`,
-    "token.no-revision wrong: n1 crashed: it exited with code 3",
-  ]);
+  const { code, rows, crashed } = await conformance(file, only);
+  assert.deepEqual(
+    rows.map(({ id, status, difference }) => [id, status, difference?.kind, difference?.method]),
+    [
+      ...["no-certificate", "foreign", "expired", "split-revoked"].map((id) => [
+        `tls.${id}`,
+        "wrong",
+        "admitted",
+        "GET /version",
+      ]),
+      ["tls.common-name", "unsupported", undefined, undefined],
+      ...["forged", "expired", "no-user"].map((id) => [`token.${id}`, "wrong", "success", "KV.Range"]),
+      ["token.no-revision", "wrong", "exit", "KV.Range"],
+    ],
+  );
+  assert.match(rows[0].detail, /the client listener admitted a caller with no certificate over TLSv1.3/);
+  assert.match(rows[3].detail, /the HTTP listener .* a revoked certificate/);
+  assert.match(rows[5].detail, /a token that another key has signed/);
+  assert.match(rows[4].detail, /etcdserver: user name is empty/);
+  assert.equal(rows[5].difference.expectedError, "etcdserver: invalid auth token");
   assert.deepEqual([code, crashed], [2, ["n1"]]);
 });
 
 test("a row or group that --only names is inconclusive if it does not apply to the store", async () => {
   const { code, outcome } = await conformance(targetFile("plain", {}), "range.key,tls,token.forged");
   assert.deepEqual(
-    outcome.reasons.map(({ summary }) => summary.replace(/ on .*\.yaml/, "")),
+    outcome.reasons.map(({ summary }) => /^(\S+) .*(argumentsFor\.\w+)/.exec(summary)?.slice(1)),
     [
-      "tls is not tested: the target file has no argumentsFor.tls",
-      "token.forged is not tested: the target file has no argumentsFor.jwt",
+      ["tls", "argumentsFor.tls"],
+      ["token.forged", "argumentsFor.jwt"],
     ],
   );
   assert.equal(code, 3);
@@ -96,19 +104,24 @@ test("a file without the arguments keeps its verdict, unless the user's previous
   const plain = targetFile("plain", {});
   const { code, inapplicable, verdicts } = await conformance(plain, "slow", "--skip", SLOW_BUT_TWO);
   assert.equal(code, 0);
-  assert.deepEqual(inapplicable, [{ id: "token.expired", reason: "the target file has no argumentsFor.jwt" }]);
+  assert.deepEqual(
+    inapplicable.map(({ id }) => id),
+    ["token.expired"],
+  );
   assert.doesNotMatch(verdicts.flatMap(({ untested }) => untested).join(), /tls|token/);
 
   const gated = await conformance(plain, "token", "--against", targetFile("last", { jwt: ETCD_ARGUMENTS.jwt }));
   assert.equal(gated.code, 1);
-  assert.match(
-    JSON.stringify(gated.outcome.reasons),
-    /gives up the arguments for JSON Web Tokens.*no selected row applies/,
+  assert.deepEqual(
+    gated.outcome.reasons.map(({ kind }) => kind),
+    ["threshold", "inconclusive"],
   );
+  assert.match(gated.outcome.reasons[0].summary, new RegExp(FEATURE_NAMES.jwt));
 
   const shipped = await conformance(plain, "range.key", "--against", "grpc-proxy");
   assert.equal(shipped.code, 0);
-  assert.match(JSON.stringify(shipped.outcome.notes), /promises less than grpc-proxy: it gives up the arguments/);
+  const warning = shipped.outcome.notes.find(({ summary }) => summary.includes(FEATURE_NAMES.jwt));
+  assert.match(warning?.summary ?? "", /grpc-proxy/);
 });
 
 test("a row that is not applicable to the previous build may be unsupported, but not wrong", async () => {
@@ -119,10 +132,14 @@ test("a row that is not applicable to the previous build may be unsupported, but
 });
 
 test("a store that does not start with its arguments is inconclusive, and keeps its other rows", async () => {
-  const { code, lines } = await conformance(targetFile("typo", { jwt: ["--no-such-flag"] }), "range.key,token.forged");
-  assert.match(
-    lines.join("\n"),
-    /^range.key supported.*\ntoken.forged not-tested: its cluster did not start.*no-such-flag/,
+  const { code, rows } = await conformance(targetFile("typo", { jwt: ["--no-such-flag"] }), "range.key,token.forged");
+  assert.deepEqual(
+    rows.map(({ status, cause }) => [status, cause]),
+    [
+      ["supported", undefined],
+      ["not-tested", "prerequisite"],
+    ],
   );
+  assert.match(rows[1].detail, /^its cluster did not start.*no-such-flag/);
   assert.equal(code, 3);
 });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ROWS } from "../../../src/harness/conformance/catalogue.ts";
 import type { Difference } from "../../../src/harness/conformance/result.ts";
-import { whySecuresLess } from "../../../src/harness/conformance/secured.ts";
+import { whyInapplicable, whySecuresLess } from "../../../src/harness/conformance/secured.ts";
 import { resultOf, unexplainedCrashes } from "../../../src/harness/conformance/verdict.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { TARGET_FILE } from "../../../src/harness/targets/file/kind.ts";
@@ -48,4 +48,10 @@ test("an exit is a crash unless it is the known bug itself", () => {
   assert.deepEqual(unexplainedExits([wrong("token.no-user", PANIC, "3.4.23")]), []);
   assert.deepEqual(unexplainedExits([wrong("token.no-user", { ...PANIC, reason: "out of memory" }, "3.4.23")]), ["n1"]);
   assert.deepEqual(unexplainedExits([wrong("tls.split-revoked", ADMITTED, "3.6.12")]), ["n1"]);
+});
+
+test("a row does not apply to a target file that lacks its arguments", () => {
+  const plan = { target: TARGET_FILE.parse("workloads/targets/kine.yaml") };
+  const row = ROWS.find(({ id }) => id === "token.expired");
+  assert.equal(whyInapplicable(row, plan, []), "the target file has no argumentsFor.jwt");
 });

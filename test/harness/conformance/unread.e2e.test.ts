@@ -11,6 +11,7 @@ import { Scope } from "../../../src/harness/conformance/scope.ts";
 import { channelTo, Store } from "../../../src/harness/conformance/store.ts";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
+import { wrongPartOf } from "./differences.ts";
 import { type LaxBug, laxStore } from "./lax-store.ts";
 
 const place = new Workspace();
@@ -92,16 +93,17 @@ test("a row is harmless only as long as kube-apiserver reads nothing that is wro
   const server = new ServerProcess(t, { clientPort });
   server.start();
   await server.ready();
+  // What is wrong: a field and its value as JSON, or else the watcher that got no response.
   const cases: readonly (readonly [LaxBug, string, RegExp])[] = [
-    ["lost-event", "delivery.complete", /events\[\d\]\.(type|kv\.(key|mod_revision)) is/],
-    ["page-count", "range.limit", /count is 2, expected 3/],
-    ["high-count", "range.prefix", /count is 3, expected at most 2/],
-    ["kept-key", "txn.delete", /kvs has length 1, expected 0/],
-    ["write-header", "txn.update", /response_put\.header\.revision is/],
-    ["wrong-previous", "watch.prev-kv", /prev_kv\.value is "2", expected "a"/],
-    ["always-created", "watch.key", /create_revision is \d+, expected not/],
-    ["silent-refusal", "compact.no-silent-gap", /cancel_reason is "", expected a reason/],
-    ["progress-to-first", "watch.progress-request", /no response for watcher 1/],
+    ["lost-event", "delivery.complete", /events\[\d\]\.(type|kv\.(key|mod_revision)) /],
+    ["page-count", "range.limit", /^count 2$/],
+    ["high-count", "range.prefix", /^count 3$/],
+    ["kept-key", "txn.delete", /kvs 1$/],
+    ["write-header", "txn.update", /response_put\.header\.revision /],
+    ["wrong-previous", "watch.prev-kv", /prev_kv\.value "2"$/],
+    ["always-created", "watch.key", /create_revision \d+$/],
+    ["silent-refusal", "compact.no-silent-gap", /cancel_reason ""$/],
+    ["progress-to-first", "watch.progress-request", /watcher 1/],
   ];
   for (const [bug, id, detail] of cases) {
     const front = await laxStore({ host: "127.0.0.1", port: 0 }, { host: "127.0.0.1", port: clientPort }, bug);
@@ -119,6 +121,6 @@ test("a row is harmless only as long as kube-apiserver reads nothing that is wro
     const context = { store, loadMs: 0, outage: null, signal: t.signal };
     const [observation] = (await runRows(selectRows({ only: [id] }), context)).values();
     deepEqual([bug, observation?.status, observation?.unread], [bug, "wrong", undefined], observation?.detail);
-    match(observation?.detail ?? "", detail);
+    match(wrongPartOf(observation), detail);
   }
 });

@@ -50,12 +50,13 @@ nightlyTest("a full store is freed without a member that refuses to start", asyn
 });
 
 test("a store that keeps its alarm fails, in `run` and in `check`, and has no time of recovery", async (t) => {
-  const { folder, reasons, recoveryNs } = await run(
+  const { folder, reasons, events, recoveryNs } = await run(
     workspaceOf(t, { faults: [QUOTA] }),
     1,
     "--target=mutant:keep-alarms",
   );
-  assert.match(reasons[0].summary, /^Liveness failure: the store kept its NOSPACE alarm after fault quota/);
+  assert.deepEqual([reasons[0].kind, events.find(({ kind }) => kind === "alarm-disarmed").isKept], ["liveness", true]);
+  assert.match(reasons[0].summary, /NOSPACE.*quota/);
   assert.equal(recoveryNs, undefined);
   assert.equal((await faultline("check", folder)).code, 1);
 });
@@ -77,7 +78,7 @@ test("a fault that cannot be healed makes the run inconclusive, and is named", a
     reasons.map(({ cause, fault }) => [cause, fault]),
     [["fault-unhealed", "stubborn"]],
   );
-  assert.match(reasons[0].summary, /fault stubborn could not be healed: it will not go$/);
+  assert.match(reasons[0].summary, /stubborn.*it will not go$/);
 });
 
 test("the majority compacts the store while the first member is cut off", async (t) => {

@@ -9,7 +9,6 @@ import { parsePlan, planText } from "../../../src/harness/plan/plan.ts";
 import { scaled } from "../../../src/harness/plan/scale.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { checkSettingsOf } from "../../../src/harness/run/evaluate/check-settings.ts";
-import { slowTest } from "../../support/effort.ts";
 
 function planWith(schedule: string, duration = "168h") {
   const text = `{ name: p, phases: [{ name: p, open: { ratePerSecond: 1 }, duration: ${duration}, mix: { put: 1 } }],
@@ -42,7 +41,7 @@ test("a fault repeats while it fits in its phase, with new random choices", asyn
   assert.equal(new Set(await drawsOf(() => 2)).size, 5);
 });
 
-slowTest("a repetition is left out while the fault has not healed", async () => {
+test("a repetition is left out while the fault has not healed", async () => {
   const events = [];
   const record = (event) => void events.push(event);
   assert.equal((await drawsOf(() => 4, record)).length, 3);

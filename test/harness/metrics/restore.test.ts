@@ -8,6 +8,7 @@ import { ElectionCauses } from "../../../src/harness/model/election-cause.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { restoreCostText } from "../../../src/harness/report/text/event.ts";
 
 const PLAN = `
 name: p
@@ -89,4 +90,9 @@ test("a gap in which no write failed or waited is no observed outage", async (t)
   assert.equal(await observed(() => ({})), undefined);
   assert.equal(await observed((nowNs) => ({ failed: Number(nowNs > 6e9) })), 5e9);
   assert.equal(await observed((nowNs) => (nowNs === 4e9 ? { waitingSinceNs: 3e9 } : {})), 5e9);
+});
+
+test("the cost of a restore names the lost writes", () => {
+  const text = restoreCostText({ lostWrites: 2, lostRevisions: 3, downtimeNs: 1e9 });
+  assert.match(text, /^2 acknowledged writes lost \(3 revisions\)/);
 });

@@ -440,7 +440,7 @@ test("the table has the highest percentile that its rows support", () => {
   assert.deepEqual([SECOND / 2, 4 * SECOND, 17 * SECOND].map(tailOf), ["max", "p95", "p99"]);
 });
 
-slowTest("the terminal does not repeat that the hit member was the slowest", () => {
+test("the terminal does not repeat that the hit member was the slowest", () => {
   const { samples, verdict } = measure(Array.from({ length: 29 }, (_, i) => ["cut", ["n2"], 1 + 2 * i, 2.5 + 2 * i]));
   const document = runDocument(verdict, samples);
   assert.match(terminalText(document, { verbose: true }), /^worst +The median .* through n2/m);

@@ -16,7 +16,6 @@ import { PLUGIN_TIMEOUT_MS } from "../../../src/harness/plugins/guard.ts";
 import { withPlugin } from "../../../src/harness/plugins/plugin.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { loadPlan } from "../../../src/index.ts";
-import { slowTest } from "../../support/effort.ts";
 
 const settings = z.strictObject({});
 const FAULT = { name: "mine", description: "Mine.", settings, inject: async () => ({ members: [], description: "" }) };
@@ -105,7 +104,7 @@ test("a check that modifies the list of entries does not hide them from the next
   );
 });
 
-slowTest("a workload that never yields to the event loop is stopped, and one that yields is not", async () => {
+test("a workload that never yields to the event loop is stopped, and one that yields is not", async () => {
   const reasonsOf = async (step: (turn: number) => Promise<unknown>) => {
     const reasons: string[] = [];
     const context = { nowNs: () => 0, onEvent: ({ reason }: { reason: string }) => reasons.push(reason) };
@@ -214,7 +213,7 @@ test("a workload's prefix never overlaps the plan's keys", () => {
   }
 });
 
-slowTest("custom entries are copied, read back from the history's format, and limited", () => {
+test("custom entries are copied, read back from the history's format, and limited", () => {
   const recorder = new Recorder({ members: [], clients: [], watchers: [], phases: [], keyText: String });
   const data = { seen: [1], skipped: undefined };
   assert.ok(recorder.custom("read", data, 1, 2));

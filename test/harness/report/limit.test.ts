@@ -33,7 +33,7 @@ test("each limit is named with its evidence, and several share the line", () => 
   );
 });
 
-slowTest("a generator that was busy waiting for a core is not blamed for the host", () => {
+test("a generator that was busy waiting for a core is not blamed for the host", () => {
   const using = (generatorCores: number, load: object) => {
     const { samples } = simulate({ load: { ...BUSY, ...load } });
     const stretches = samples.stretches.map((interval) => ({

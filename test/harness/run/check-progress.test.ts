@@ -5,7 +5,6 @@ import { type TestContext, test } from "node:test";
 import { Progress } from "../../../src/commands/shared/progress.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { checkPath } from "../../../src/harness/run/check-path.ts";
-import { slowTest } from "../../support/effort.ts";
 import { temporaryFolder } from "../../support/resources.ts";
 
 async function progressOf(t: TestContext, fixture: string): Promise<string> {
@@ -23,7 +22,7 @@ test("the steps of a whole history count up to their total, also for a killed ru
   }
 });
 
-slowTest("a run in epochs counts its epochs", async (t) => {
+test("a run in epochs counts its epochs", async (t) => {
   assert.match(await progressOf(t, "stored/8f0eb037/epochs"), /checking epoch (\d+) of \1$/);
 });
 

@@ -114,7 +114,7 @@ function behindFront(name: string, backend: string): string {
   return written(`${name}.yaml`, `{ name: store, availability: { mayLose: { db: minority } }, roles: ${roles} }`);
 }
 
-slowTest("a fault moves to a role that may lose a process, or else is left out", async () => {
+test("a fault moves to a role that may lose a process, or else is left out", async () => {
   const namesOf = async (plan: string, target: string) =>
     (await fitted(plan, target)).loaded.faults.map(({ name }) => name);
   const peers = 'command: [db, "{client}", "{peer}", "{peers}"]';
@@ -131,7 +131,7 @@ slowTest("a fault moves to a role that may lose a process, or else is left out",
   assert.match(whyPointless ?? "ran", /none of its faults is possible .*db connects to no other process/);
 });
 
-slowTest("a plan is pointless without all its faults, or without the workload that it tests", async () => {
+test("a plan is pointless without all its faults, or without the workload that it tests", async () => {
   const cases = [
     ["quickstart", "kine", /none of its faults is possible .*kine connects to no other process/],
     ["locks", "kine", /the workload that it tests is impossible \(locks: outside the profile kubernetes/],

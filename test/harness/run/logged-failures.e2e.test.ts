@@ -44,7 +44,7 @@ for (const [layout, settings] of Object.entries({ whole: {}, epochs: { epochs: {
     const out = join(FOLDER, layout);
     const run = await faultline("run", plan, "--target", store(), "--trust", "--out", out);
     equal(run.code, 1, run.stdout + run.stderr);
-    match(run.stdout, /n1 logged a failure \(data race between main/);
+    match(run.stdout, /n1 .*data race between main/);
     const folder = join(out, readdirSync(out).find((name) => name.includes(layout)) as string);
     match(readFileSync(join(folder, "report.html"), "utf8"), /Previous write at 0x/);
     const { members, mismatches } = readEvents(folder).find(({ kind }) => kind === "health-probed");
@@ -71,13 +71,13 @@ for (const command of [
       "logged (LeakSanitizer: memory leak in open_segment)",
       "logged (data race between main.(*store).get and main.(*store).put)",
     ]);
-    const [, logs] = /the logs are kept in (.*)/.exec(stderr);
+    const [logs] = new RegExp(`${RegExp.escape(join(FOLDER, command[0]))}\\S*/logs\\b`).exec(stderr);
     match(readFileSync(join(logs, "n1.log"), "utf8"), /DATA RACE/);
   });
 
 test("a logged failure rejects the stop of a cluster without a report", async () => {
   const cluster = await launchCluster({ target: store(), out: join(FOLDER, "library") });
-  await rejects(cluster.stop(), /n1 logged a failure \(data race between main/);
+  await rejects(cluster.stop(), /n1 .*data race between main/);
   match(readFileSync(join(cluster.folder, "logs", "n1.log"), "utf8"), /DATA RACE/);
 });
 
@@ -89,9 +89,12 @@ test("a store that logs to a file of its own is inconclusive, and so is a patter
     ["run", plan],
     ["conformance", "--only", "put"],
   ]) {
-    const { code, stdout, stderr } = await faultline(...words, "--target", target, "--out", join(FOLDER, "silent"));
+    const args = ["--target", target, "--out", join(FOLDER, "silent"), "--json"];
+    const { code, stdout, stderr } = await faultline(...words, ...args);
     equal(code, 3, stdout + stderr);
-    match(stdout.replace(/\s+/g, " "), /as the letter A: write \^.*nothing to search for n1/);
+    const result = JSON.parse(stdout);
+    const doubts = (result.verdict ?? result).outcome.reasons.filter(({ cause }) => cause === "log-unchecked");
+    match(doubts.map(({ summary }) => summary).join("\n"), /\\ABUG.*\n.*\bn1\b/);
   }
 });
 

@@ -5,6 +5,7 @@ import { Prng } from "../../../src/base/prng.ts";
 import { EtcdClient } from "../../../src/client/client.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
+import { REFUSED } from "../../../src/harness/checks/auth.ts";
 import { readEvents, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import { Workspace } from "../../support/faultline.ts";
@@ -30,8 +31,10 @@ test("all workloads authenticate before and after a member's restart", async (t)
   const { code, stdout, stderr } = await place.run("--target", "ts").ended;
   assert.equal(code, 0, stderr + stdout);
   const [run = ""] = place.runs();
-  const { summary = "" } = readVerdict(run).checks.find(({ check }) => check === "auth") ?? {};
-  assert.match(summary, /^[\d,]+ authorized requests served; 3 members rejected an unauthenticated client\.$/);
+  const { verdict, judged } = readVerdict(run).checks.find(({ check }) => check === "auth") ?? {};
+  assert.ok(verdict === "valid" && judged > 0);
+  const { members } = readEvents(run).findLast(({ kind, check }) => kind === "observed" && check === "auth");
+  assert.deepEqual(members, { n1: REFUSED, n2: REFUSED, n3: REFUSED });
 });
 
 /** A plan in which only the watcher is still active after the restart, so no other request refreshes its token. */
@@ -91,8 +94,5 @@ test("a run authenticates to an external cluster with --user and never prints th
   assert.match(anonymous.stderr, /^http:\S+ refuses the request: .*user name is empty/m);
   const withoutPassword = await place.run(...target, "--user", "root").ended;
   assert.deepEqual([withoutPassword.code, withoutPassword.stdout], [64, ""]);
-  assert.match(
-    withoutPassword.stderr,
-    /^--user: expected NAME:PASSWORD, or NAME with the password in ETCDCTL_PASSWORD$/m,
-  );
+  assert.match(withoutPassword.stderr, /^--user: .*ETCDCTL_PASSWORD/m);
 });

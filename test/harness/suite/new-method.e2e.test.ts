@@ -1,108 +1,25 @@
-/** Continues a history that release 4c182dc0 wrote: six good suite runs, then three that confirm a regression. */
+/** The command continues a history that an earlier release measured with another method. */
 import assert from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { type TestContext, test } from "node:test";
-import { filesystemOf, inspectMachine } from "../../../src/harness/host/environment.ts";
-import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { loadSuite } from "../../../src/harness/suite/load.ts";
-import type { Suite } from "../../../src/harness/suite/suite.ts";
+import { test } from "node:test";
+import { PATH_TEXTS } from "../../../src/harness/report/text/method.ts";
+import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import { faultline } from "../../support/faultline.ts";
-import { type FakeSuiteRunner, fakeSuiteRunner } from "./fake-runner.ts";
-
-const RELEASED = "test/harness/suite/4c182dc0";
-const SUITE = join(RELEASED, "suite.yaml");
-const METRIC = { name: "put.steady.p50", unit: "ns", better: "lower", revision: 2, path: "direct" } as const;
-/** The suite lists these too, and cannot pass unless a run measures them. */
-const STEADY_METRICS = [
-  { name: "request.steady.cpu", unit: "ns", better: "lower", path: "direct", value: 1.5e6 },
-  { name: "put.steady.errors", unit: "share", better: "lower", value: 0 },
-] as const;
-
-/** The first `count` suite runs, moved to the past, to this host, and to a target that it is sure to have. */
-function withHistory(t: TestContext, count = 9): FakeSuiteRunner {
-  const fake = fakeSuiteRunner(t);
-  const text = readFileSync(join(RELEASED, "history.jsonl"), "utf8")
-    .replaceAll("2026-12-30", "2020-12-30")
-    .replaceAll('"target":"etcd"', '"target":"ts"')
-    .replaceAll("calm.yaml on etcd", "calm.yaml on ts");
-  const machine = { ...inspectMachine(), filesystem: filesystemOf(fake.reports), probes: [] };
-  const lines = text.split("\n", count).map((line) => `${JSON.stringify({ ...JSON.parse(line), machine })}\n`);
-  writeFileSync(join(fake.reports, "history.jsonl"), lines.join(""));
-  return fake;
-}
-
-function suiteWith(fake: FakeSuiteRunner, more = ""): Promise<Suite> {
-  const file = join(fake.reports, "suite.yaml");
-  writeFileSync(file, readFileSync(SUITE, "utf8") + more);
-  writeFileSync(join(fake.reports, "calm.yaml"), readFileSync(join(RELEASED, "calm.yaml")));
-  return loadSuite(file, { registry: BUILT_IN, target: ["ts"] });
-}
-
-async function exitCodes(
-  fake: FakeSuiteRunner,
-  suite: Suite,
-  valuesMs: readonly number[],
-  method = {},
-): Promise<string> {
-  let codes = "";
-  for (const ms of valuesMs)
-    codes += (
-      await fake.run(suite, () => ({ figures: [{ ...METRIC, ...method, value: ms * 1e6 }, ...STEADY_METRICS] }))
-    ).exitCode;
-  return codes;
-}
-
-function dashboardOf({ reports }: FakeSuiteRunner): string {
-  return readFileSync(join(reports, "index.html"), "utf8");
-}
+import { SUITE, withHistory } from "./released-history.ts";
 
 test("the first suite run after the upgrade says which baselines start again and why, and closes no regression", async (t) => {
   const fake = withHistory(t);
   const { code, stdout, stderr } = await faultline("suite", SUITE, "--target", "ts", "--out", fake.reports);
   const output = stdout.replace(/\s+/g, " ");
   assert.equal(code, 3, stderr + stdout);
-  assert.match(
-    output,
-    /may have regressed: median put latency in steady .* it was open when the method of measurement changed/,
+  assert.deepEqual(
+    readSuiteHistory(fake.reports)
+      .suiteRuns.at(-1)
+      .outcome.reasons.map(({ kind, waived }) => [kind, waived?.kind]),
+    [["inconclusive", "regression"]],
   );
-  assert.match(output, /p50 of calm.yaml: the plan now runs without proxies, and latencies no longer include/);
-  assert.match(output, /cpu of calm.yaml: the plan now runs without proxies, so it starts a new series/);
+  for (const metric of ["p50", "cpu"])
+    assert.match(output, new RegExp(`${metric} of calm.yaml: [^:]*${PATH_TEXTS.direct}`));
   // Its only mention is its row in the table of metrics, where it has kept its baseline.
   assert.equal(output.match(/errors of calm.yaml/g)?.length, 1, output);
   assert.match(output, /errors of calm.yaml on ts ~?[\d.]+ % ≤?[\d.]+ %/);
-  assert.match(dashboardOf(fake), /1 unresolved regression</);
-});
-
-test("the dashboard marks the new method, and does not call its lower level an improvement", async (t) => {
-  const fake = withHistory(t, 6);
-  assert.equal(await exitCodes(fake, await suiteWith(fake), Array(8).fill(0.2)), "00000000");
-  assert.match(dashboardOf(fake), /<span[^>]*>the plan now runs without proxies/);
-  assert.match(dashboardOf(fake), /No change points/);
-});
-
-test("a fix under the new method closes the regression for good, and a relapse is a new one", async (t) => {
-  const fake = withHistory(t);
-  const suite = await suiteWith(fake);
-  assert.equal(await exitCodes(fake, suite, [200, 200, 200, 5, 5, 5]), "333330");
-  assert.equal(await exitCodes(fake, suite, [6], { path: undefined }), "0");
-  assert.equal(await exitCodes(fake, suite, [200, 200, 200]), "001");
-});
-
-test("so does a fix that follows the new method's first value", async (t) => {
-  const fake = withHistory(t);
-  assert.equal(await exitCodes(fake, await suiteWith(fake), [200, 5, 5, 5, 5]), "33300");
-});
-
-test("neither the method's own gain nor a return to the regressed level closes it, but accepting does", async (t) => {
-  for (const valuesMs of [
-    [5, 5, 5, 5, 5, 5],
-    [7, 2, 2, 2, 2, 2],
-    [9000, 9000, 9000, 200, 200, 200],
-  ]) {
-    const fake = withHistory(t);
-    assert.equal(await exitCodes(fake, await suiteWith(fake), valuesMs), "333333");
-    const accepting = await suiteWith(fake, "accepted: [{ metric: put.steady.p50, since: 2020-12-30T13:48:11Z }]");
-    assert.equal(await exitCodes(fake, accepting, [5]), "0");
-  }
 });

@@ -124,7 +124,7 @@ test("a core names required entries, and one for each target", async () => {
   await assert.rejects(withCore("steady"), /core: has no entry for etcd/);
 });
 
-slowTest("a fault that the build cannot take skips an entry by name, but only with skipIfUnsupported", async (t) => {
+test("a fault that the build cannot take skips an entry by name, but only with skipIfUnsupported", async (t) => {
   const load = (skip: boolean, more = {}) => {
     const text = `{ name: s, budget: 5m, mustFail: null, plans: [short, { plan: restore, skipIfUnsupported: ${skip} }] }`;
     return loadSuite("-", { registry: BUILT_IN, target: ["ts@git:."], ...more }, text);

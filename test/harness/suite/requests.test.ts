@@ -9,7 +9,6 @@ import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import { loadSuite } from "../../../src/harness/suite/load.ts";
 import { mergeShards } from "../../../src/harness/suite/result/merge.ts";
 import { suiteWarnings } from "../../../src/harness/suite/start/warnings.ts";
-import { slowTest } from "../../support/effort.ts";
 import { temporaryFolder } from "../../support/resources.ts";
 import { fakeSuiteRunner } from "./fake-runner.ts";
 
@@ -174,7 +173,7 @@ test("the start names the thresholds that a comparison or a hunt leaves out", as
   assert.equal(suiteWarnings(suite).filter((text) => text.includes("leaves out the thresholds put.run.max")).length, 2);
 });
 
-slowTest("a shipped suite may go without what a store lacks, also if it is named by its path", async () => {
+test("a shipped suite may go without what a store lacks, also if it is named by its path", async () => {
   const suite = await loadSuite(shippedFile("pull-request"), { registry: BUILT_IN, target: ["kine"] });
   const warnings = suiteWarnings(suite).join("\n");
   assert.match(warnings, /^operations: skipped on kine/m);

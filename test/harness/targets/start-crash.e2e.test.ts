@@ -1,9 +1,9 @@
 /** Runs builds that crash at their start. */
-import { doesNotMatch, equal, match } from "node:assert/strict";
+import { doesNotMatch, equal, match, ok } from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { startCrashIn } from "../../../src/harness/targets/start-crash.ts";
+import { START_CRASH_ADVICE, startCrashIn } from "../../../src/harness/targets/start-crash.ts";
 import { faultline } from "../../support/faultline.ts";
 import { temporaryFolder } from "../../support/resources.ts";
 
@@ -40,9 +40,9 @@ for (const [title, target] of Object.entries({
     const summary = write("summary.md", "");
     const { code, stderr } = await faultline("run", PLAN, "--target", target, "--out", FOLDER, "--markdown", summary);
     equal(code, 69, stderr);
-    match(stderr, /the build .* crashed at its start.*: (panic|TypeError): boom\n(.*\n)?.*culprit/);
-    match(readFileSync(/output is in (.*)/.exec(stderr)[1], "utf8"), /^prelude\n.*boom/s);
-    match(readFileSync(summary, "utf8"), /Fix the build/);
+    match(stderr, /: (panic|TypeError): boom\n(.*\n)?.*culprit/);
+    match(readFileSync(/\S+\.log$/m.exec(stderr)[0], "utf8"), /^prelude\n.*boom/s);
+    ok(readFileSync(summary, "utf8").includes(START_CRASH_ADVICE));
     doesNotMatch(readFileSync(summary, "utf8"), /doctor/);
   });
 

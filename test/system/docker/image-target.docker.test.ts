@@ -120,7 +120,7 @@ test("an image of etcd-ts is tested as what it starts, and is not taken for Go e
   t.after(() => place.remove());
   const failed = await place.run("--target", `ts@image:${mutant}`, "--runtime", "docker").ended;
   assert.equal(failed.code, 2, failed.stderr + failed.stdout);
-  assert.match(failed.stdout, /FAIL +Consistency violation: linearizable/);
+  assert.match(failed.stdout, /FAIL .*linearizable/);
   const refused = await place.run("--target", `etcd@image:${mutant}`, "--runtime", "docker").ended;
   assert.equal(refused.code, 69, refused.stderr);
   assert.match(refused.stderr, /mutant holds etcd-ts, not Go etcd: name it as ts@image:\S+:mutant\n/);

@@ -1,28 +1,37 @@
 /** Stores that serve their load, but fail a fault's requests or evade the fault. main.ts has the slow cases. */
 import assert from "node:assert/strict";
+import { rmSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
-import { readEvents } from "../../../src/harness/stored/run-files.ts";
-import { faultline } from "../../support/faultline.ts";
+import { stuckOf } from "../../../src/harness/model/failure.ts";
+import { failuresIn } from "../../../src/harness/model/outcome.ts";
+import { readEvents, readVerdict } from "../../../src/harness/stored/run-files.ts";
+import { faultline, type Workspace } from "../../support/faultline.ts";
 import { runOnBypassing, runOnFlawed, workspaceOf } from "./runs.ts";
+
+/** What was stuck in the stored verdict's liveness failures. */
+function stuckIn(workspace: Workspace): readonly string[] {
+  return failuresIn(readVerdict(workspace.runs()[0]).outcome.reasons).map(stuckOf).sort();
+}
 
 test("one success hides no corrupt backup, failing Defragment or failing compaction, in `run` or `check`", async (t) => {
   const every = "100ms";
   const faults = [{ "save-snapshots": { every } }, { defragment: { every } }, { compact: { every, keep: 0 } }];
   const workspace = workspaceOf(t, 5, { members: 1, faults });
   const run = await runOnFlawed(workspace, "broken-maintenance");
-  for (const { code, stdout, stderr } of [run, await faultline("check", workspace.runs()[0])]) {
-    assert.equal(code, 1, stdout + stderr);
-    assert.match(stdout, /Liveness failure: a backup of \d+ bytes from n1 does not match its SHA-256/);
-    assert.match(stdout, /Liveness failure: Defragment failed 3 times in a row/);
-    assert.match(stdout, /Liveness failure: Compact failed 3 times in a row/);
-  }
+  assert.equal(run.code, 1, run.stdout + run.stderr);
+  assert.deepEqual(stuckIn(workspace), ["Compact", "Defragment", "Snapshot"]);
+  assert.ok(readEvents(workspace.runs()[0]).some(({ kind }) => kind === "backup-corrupt"));
+  rmSync(join(workspace.runs()[0], "verdict.json"));
+  assert.equal((await faultline("check", workspace.runs()[0])).code, 1);
+  assert.deepEqual(stuckIn(workspace), ["Compact", "Defragment", "Snapshot"]);
 });
 
 test("a compaction that fails after it has taken effect fails the run, although the store is full", async (t) => {
   const workspace = workspaceOf(t, 3, { members: 1, faults: [{ quota: { megabytes: 4 }, duration: "2s" }] });
   const { code, stdout, stderr } = await runOnFlawed(workspace, "failing-compaction");
   assert.equal(code, 1, stdout + stderr);
-  assert.match(stdout, /Compact failed 3 times in a row/);
+  assert.ok(stuckIn(workspace).includes("Compact"), stdout);
 });
 
 test("no network fault is verified on members that bypass their proxies", async (t) => {

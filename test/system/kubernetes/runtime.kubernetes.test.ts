@@ -109,7 +109,8 @@ test("the quickstart passes on three nodes, and its folder is complete", async (
 
 test("a broken server ends in a violation, with a report that names the local folder", async () => {
   const run = new Run(SMALL_PLAN, "--target", "mutant:read-locally");
-  assert.match((await run.exitsWith(2)).stdout, /Consistency violation: .*linearizable/);
+  await run.exitsWith(2);
+  assert.equal(readVerdict(run.folder).checks.find(({ check }) => check === "linearizable")?.verdict, "invalid");
   assert.ok(readFileSync(join(run.folder, "report.html"), "utf8").includes(run.folder));
 });
 

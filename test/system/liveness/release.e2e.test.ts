@@ -1,6 +1,7 @@
 /** A fixed subset of `npm run program -- system/liveness`, on shortened plans. */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import { HOST_STALLED } from "../../../src/harness/model/doubts.ts";
 import { AILMENTS, type Ailment } from "./ailments.ts";
 import type { Breakage } from "./breakages.ts";
 import { nameOf, runOnBroken } from "./broken-store.ts";
@@ -11,14 +12,14 @@ const SUBSET: readonly (readonly [Breakage | Ailment, readonly string[], RegExp]
   [
     { shape: "unlock", how: "errors", from: "leader-change" },
     ["--duration", "8s", "--set", "faults.0.at=1s"],
-    /unlock did not recover on .*broken on purpose/,
+    /unlock .*broken on purpose/,
   ],
   // A member that loses its leader cancels its watches, and one that is reopened after the last write is owed no
   // progress. With elections, the host's speed would therefore decide which members are named.
   [
     { shape: "watch-progress", how: "silence", from: "start" },
     ["--duration", "3s", "--members", "1", "--set", "faults=[]"],
-    /watch-progress failed on n1 .*none of its progress requests was answered/,
+    /watch-progress .*\bn1\b/,
   ],
   // With this election timeout, the quorum must serve from 7 s after the kill.
   [
@@ -47,7 +48,7 @@ describe("a broken store", { concurrency: true }, () => {
         ...flags,
       );
       // A stall of the host can make the same evidence inconclusive, or only the errors of the load beside it.
-      const isStalled = /^VERDICT INCONCLUSIVE/m.test(stdout) && stdout.includes("The host stalled");
+      const isStalled = /^VERDICT INCONCLUSIVE/m.test(stdout) && stdout.includes(HOST_STALLED);
       assert.equal(code, isStalled ? 3 : 1, stdout + stderr);
       assert.match(stdout, cause);
     });

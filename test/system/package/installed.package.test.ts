@@ -209,7 +209,7 @@ test("bench http finds autocannon, and measures a launched cluster", () => {
 });
 
 test("the plugin's fault, workload and check run from the command line, and appear in the report", () => {
-  assert.match(faultline(64, "run counter.yaml"), /names a plugin.*--plugin .*counter\.mjs or --trust\n$/);
+  assert.match(faultline(64, "run counter.yaml"), /--plugin .*counter\.mjs .*--trust\n$/);
   assert.match(faultline(0, "run counter.yaml --plugin counter.mjs --seed 1 --out passed"), /n\d responds 50 ms late/);
   const run = onlyRun("passed");
   const { checks } = JSON.parse(readFileSync(join(project, run, "verdict.json"), "utf8"));

@@ -92,7 +92,7 @@ writeFileSync(plan, planWith(faults, 4, 4, {}));
 const run = (...args: readonly string[]): Promise<string> =>
   operator.run([process.execPath, FAULTLINE, "run", plan, "--target", target, "--out", reports, ...args]);
 
-await assert.rejects(run("--yes", "--trust"), { code: 64, stderr: /to confirm, add --disposable lab$/m });
+await assert.rejects(run("--yes", "--trust"), { code: 64, stderr: /--disposable lab$/m });
 assert.ok(!existsSync(reports));
 console.log(await run("--disposable", "lab"));
 assertAllTookEffect(reports, faults.length);

@@ -205,6 +205,8 @@ test("a view fails on a key that stayed wrong, and is inconclusive on one that k
     [of(same), of(stale), of({ ...same, moving: 1 }), of({ kind: "not-compared", reason: "" })],
     ["valid", "stale view", "unknown", "unknown"],
   );
+  const { findings } = resultOf("app-view", [[50, "b", stale]], { app });
+  match(findings[0].text, /^b had no "k", but the store had "k" = "1" for /);
   equal(of(stale, { stalled: [40, 46] }), "unknown");
   equal(view([], { app }), "unknown");
 });

@@ -14,6 +14,7 @@ import { dirname, join, resolve } from "node:path";
 import { type TestContext, test } from "node:test";
 import { parse } from "yaml";
 import { PlanError } from "../../../../src/harness/plan/error.ts";
+import { refuseRedacted } from "../../../../src/harness/plan/secrets.ts";
 import { packRun } from "../../../../src/harness/reproduce/pack/pack.ts";
 import { loadPlanText } from "../../../../src/harness/run/plan-file.ts";
 import { writePlan } from "../../../../src/harness/stored/run-files.ts";
@@ -206,4 +207,10 @@ test("a pack without the files of a shipped application uses those of the recipi
   const { text, logged } = await packed(t, false, PLAN.replace(/apps: .*/, `apps: [${shipped}, ${beside}]`));
   assert.ok(!text.includes("workloads-own"));
   assert.match(logged.join(), /must supply the applications' files/);
+});
+
+test("a plan whose variables were withheld names them", () => {
+  assert.throws(() => refuseRedacted({ apps: [{ env: { WORD: "_REDACTED_", MODE: "_REDACTED_" } }] }, "pack"), {
+    message: "pack lacks a withheld value: set WORD, MODE in faultline's environment",
+  });
 });

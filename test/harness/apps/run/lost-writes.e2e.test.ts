@@ -1,9 +1,10 @@
 /** The watch on an application's keys ends when the store goes back to an earlier revision, and must start again. */
 import assert from "node:assert/strict";
-import { rmSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { test } from "node:test";
 import { readAppRecords, readPlan } from "../../../../src/harness/stored/run-files.ts";
+import { eventually } from "../../../support/etcd-server.ts";
 import { Workspace } from "../../../support/faultline.ts";
 
 /** Writes so slowly that the store never reaches its earlier revision again. */
@@ -27,7 +28,9 @@ test("an application's keys are still recorded after the store has lost its writ
   t.after(() => workspace.remove());
   writeFileSync(join(workspace.folder, "writer.mjs"), WRITER);
   const running = workspace.run("--trust");
-  await running.waitForStderr(/member n1 killed/);
+  const journal = (): string => join(workspace.runs()[0] ?? workspace.folder, "unfinished.jsonl");
+  const isKilled = () => existsSync(journal()) && readFileSync(journal(), "utf8").includes('"fault-injected"');
+  await eventually(isKilled, "n1 is killed", 180_000);
   const [run] = workspace.runs();
   rmSync(join(run, "data/n1"), { recursive: true });
   const { stderr } = await running.ended;

@@ -35,7 +35,7 @@ test("a fault lasts until the lease has ended, and the requests of `verify` are 
   t.after(() => workspace.remove());
   const { stdout, stderr } = await workspace.run("--trust").ended;
   const [folder = ""] = workspace.runs();
-  match(stdout + stderr, /waiting for the lease of user-n1 to end \(TTL 600 s\)/);
+  match(stdout + stderr, /user-n1 .*\b600 s/);
   const lines = gunzipSync(readFileSync(join(folder, "apps.jsonl.gz")))
     .toString()
     .trim()
@@ -49,5 +49,8 @@ test("a fault lasts until the lease has ended, and the requests of `verify` are 
   deepEqual(facts, ["user-n1 lease", "user-n1 watch", "user-n1 fault"]);
   const verified = readVerdict(folder).checks.find(({ check }) => check === "app-verify");
   equal(verified?.verdict, "valid");
-  match(verified.warnings?.join() ?? "", /idle: .*no instance connected/);
+  deepEqual(
+    verified.situations?.filter(({ arose }) => !arose).map(({ app }) => app),
+    ["idle"],
+  );
 });

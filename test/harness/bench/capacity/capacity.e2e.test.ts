@@ -50,8 +50,10 @@ test("a violation gives exit code 2, and its run is kept", async (t) => {
   const { command, place } = start(t, "--target", "mutant:ignore-compares");
   const { code, stdout, stderr } = await command.ended;
   assert.equal(code, 2, stderr);
-  const { headline, searches }: CapacityResult = JSON.parse(stdout);
-  assert.match(headline, /^mutant:ignore-compares at [\d,]+\/s: Consistency violation/);
+  const { outcome, searches }: CapacityResult = JSON.parse(stdout);
+  const [{ kind, summary }] = outcome.reasons;
+  assert.equal(kind, "violation");
+  assert.match(summary, /^mutant:ignore-compares .*\d\/s/);
   assert.ok(existsSync(join(`${place.runs()[0]}`, `${searches[0]?.steps.at(-1)?.run}`, "report.html")));
-  assert.match(readFileSync(join(place.folder, "junit.xml"), "utf8"), /<failure.*Consistency violation/);
+  assert.match(readFileSync(join(place.folder, "junit.xml"), "utf8"), /<failure.*mutant:ignore-compares/);
 });

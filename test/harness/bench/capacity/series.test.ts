@@ -6,7 +6,6 @@ import { limiterOf } from "../../../../src/harness/bench/capacity/limiter.ts";
 import type { Capacity, CapacityResult, RateStep } from "../../../../src/harness/model/capacity.ts";
 import { ABOUT_RUN, about, type Evidence } from "../../../../src/harness/model/outcome.ts";
 import { RunError } from "../../../../src/harness/run/error.ts";
-import { slowTest } from "../../../support/effort.ts";
 import { type Behaviour, optionsOf, PLAN, queue, type Store, simulate } from "./simulated.ts";
 
 const VIOLATION: Evidence = { ...about("check", "watch"), kind: "violation", summary: "Consistency violation (watch)" };
@@ -48,25 +47,22 @@ test("the verdict names a workload that the plan's checks leave unchecked, once 
   );
 });
 
-slowTest(
-  "a low percentile or a generous limit does not hide timeouts, errors, drops or a growing backlog",
-  async () => {
-    const cases: readonly (readonly [Partial<Behaviour>, string, RegExp])[] = [
-      [{ timeouts: 0.2 }, "request.steady.p50 < 50ms", /^request\.run\.errors < 1%, measured: 20 %/],
-      [{ timeouts: 0.005 }, "request.steady.max < 1s", /6 of 1,200 requests timed out/],
-      [{ errors: 0.3 }, "request.steady.p99 < 50ms", /^request\.run\.errors < 1%/],
-      [{ dropped: 7 }, "request.steady.p99 < 50ms", /^7 requests were dropped/],
-      [{ p99Ms: 900, backlog: 0.1 }, "request.steady.p99 < 10s", /^a backlog grew/],
-    ];
-    for (const [beyond, threshold, reason] of cases) {
-      const { rate, missedAt, steps } = first(await simulate(cliff(beyond), { thresholds: [threshold] }));
-      assert.deepEqual([rate, missedAt], [4970, 5190], threshold);
-      assert.match(steps.find((step) => step.rate === missedAt)?.reasons[0] ?? "", reason);
-    }
-  },
-);
+test("a low percentile or a generous limit does not hide timeouts, errors, drops or a growing backlog", async () => {
+  const cases: readonly (readonly [Partial<Behaviour>, string, RegExp])[] = [
+    [{ timeouts: 0.2 }, "request.steady.p50 < 50ms", /^request\.run\.errors < 1%, measured: 20 %/],
+    [{ timeouts: 0.005 }, "request.steady.max < 1s", /6 of 1,200 requests timed out/],
+    [{ errors: 0.3 }, "request.steady.p99 < 50ms", /^request\.run\.errors < 1%/],
+    [{ dropped: 7 }, "request.steady.p99 < 50ms", /^7 requests were dropped/],
+    [{ p99Ms: 900, backlog: 0.1 }, "request.steady.p99 < 10s", /^a backlog grew/],
+  ];
+  for (const [beyond, threshold, reason] of cases) {
+    const { rate, missedAt, steps } = first(await simulate(cliff(beyond), { thresholds: [threshold] }));
+    assert.deepEqual([rate, missedAt], [4970, 5190], threshold);
+    assert.match(steps.find((step) => step.rate === missedAt)?.reasons[0] ?? "", reason);
+  }
+});
 
-slowTest("a limit that the harness caused is reported as a lower bound, everywhere", async () => {
+test("a limit that the harness caused is reported as a lower bound, everywhere", async () => {
   const cases: readonly (readonly [Partial<Behaviour>, Capacity["limitedBy"]])[] = [
     [{ p99Ms: 80, busy: 0.99 }, "generator"],
     [{ p99Ms: 80, delayMs: 30 }, "generator"],

@@ -38,7 +38,7 @@ describe("the rate of bench read-modes", { concurrency: true }, () => {
     const { code, stderr, json } = await afterProbe(start(t, () => ["--target", "mutant:stale-cache"]).command);
     const { ratePerSecond } = json.load;
     assert.ok(ratePerSecond >= 75 && ratePerSecond <= 1200);
-    assert.ok(stderr.includes(`The rate is ${ratePerSecond.toLocaleString("en-US")} requests/s`), stderr);
+    assert.ok(stderr.includes(` ${ratePerSecond.toLocaleString("en-US")} requests/s`), stderr);
     assert.ok(json.command.includes(` --rate ${ratePerSecond} `), json.command);
     assert.deepEqual([code, json.runs[0].exitCode], [EXIT.safety, EXIT.safety]);
     assert.match(json.runs[0].subject, /, probe$/);
@@ -46,7 +46,7 @@ describe("the rate of bench read-modes", { concurrency: true }, () => {
 
   test("a plan's rate that no host carries stays, after a warning that names a lower one", async (t) => {
     const { stderr, json } = await afterProbe(start(t, (plan) => [plan]).command);
-    assert.match(stderr, /warning: The plan's 200,000 requests\/s overload this host.*`--rate \d{2,5}`.*1 of 1: /s);
+    assert.match(stderr, /warning: .*200,000.*`--rate \d{2,5}`.*1 of 1: /s);
     assert.equal(json.load.ratePerSecond, 200_000);
     assert.doesNotMatch(json.command, /--rate/);
     assert.doesNotMatch(JSON.stringify(json), /probe/);

@@ -169,7 +169,7 @@ async function benchmarkWith(config: Partial<BenchmarkConfig>, fullAt: { ts: num
   return { result, plans, rates: [...rates], logged: context.logged };
 }
 
-slowTest("the target that carries least sets the rate of every run, and the result states it", async () => {
+test("the target that carries least sets the rate of every run, and the result states it", async () => {
   for (const fullAt of [
     { ts: 602, etcd: 2000 },
     { ts: 2000, etcd: 602 },
@@ -194,7 +194,7 @@ slowTest("the runs get what the probes have left of the budget", async () => {
   assert.equal(steadyOf(plans[2]).durationMs, steadyOf(parsed(planOf(rest))).durationMs);
 });
 
-slowTest("a plan's rate stays, and a warning before the next run names one that would fit", async () => {
+test("a plan's rate stays, and a warning before the next run names one that would fit", async () => {
   const config = { probe: "warn", workload: workloadWith({ open: { ratePerSecond: 5000 } }) } as const;
   const { rates, logged } = await benchmarkWith(config, { ts: 602, etcd: 602 });
   assert.deepEqual(rates, [5000]);
@@ -207,7 +207,7 @@ slowTest("a plan's rate stays, and a warning before the next run names one that 
   assert.deepEqual([carried.logged.join().includes("warning"), carried.result.rateNote], [false, undefined]);
 });
 
-slowTest("the probe leaves the JSON as it is without one, unless it finds a violation or a crash", async () => {
+test("the probe leaves the JSON as it is without one, unless it finds a violation or a crash", async () => {
   const jsonOf = async (config: Partial<BenchmarkConfig>, ends: readonly (number | Error)[] = []) =>
     readModesDocument(await measured(config, ends), "faultline bench read-modes", "out").json;
   const pinned = await jsonOf({ ...PROBING, probe: undefined });

@@ -7,7 +7,6 @@ import { setupsOf } from "../../../../src/harness/bench/read-modes/options.ts";
 import { capacityPhase, planOf, READER_FACTORS, STEADY_PHASE } from "../../../../src/harness/bench/read-modes/plan.ts";
 import { defaultWorkloadIn, workloadOf } from "../../../../src/harness/bench/read-modes/workload.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { slowTest } from "../../../support/effort.ts";
 import { CONFIG, measured, parsed } from "./fake-runs.ts";
 
 test("a busy host makes a lower bound of the throughput that was being measured, and of no other", async () => {
@@ -20,7 +19,7 @@ test("a busy host makes a lower bound of the throughput that was being measured,
   assert.deepEqual(await lowerBounds(STEADY_PHASE), []);
 });
 
-slowTest("each part of the page names what limited its latencies, and no limit of another phase", async () => {
+test("each part of the page names what limited its latencies, and no limit of another phase", async () => {
   const limitsWith = async (saturatedPhase: string, delayMs = 20): Promise<readonly string[]> => {
     const result = await measured({ delaysMs: [delayMs] }, [], { saturatedPhase });
     const { caveats, sections } = readModesDocument(result, "faultline bench read-modes", "out");

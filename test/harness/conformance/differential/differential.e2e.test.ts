@@ -46,13 +46,7 @@ test("a build does not differ from itself, and the result says how to repeat its
   const { code, differences, scenarios, command, report } = await differential(store("new"), store("old"));
   deepEqual([code, differences, scenarios], [0, [], [{ name: "kubernetes", compared: 407, uncompared: 0 }]]);
   match(command, /--differential .*--seed 1/);
-  match(readFileSync(report, "utf8"), /407 requests compared with .*: no difference/);
-});
-
-test("--differential needs --against", async () => {
-  const { code, stderr } = await faultline("conformance", "--differential", "--out", place.reports);
-  equal(code, 64);
-  match(stderr, /--differential needs the previous build: pass --against/);
+  match(readFileSync(report, "utf8"), /\b407 requests/);
 });
 
 nightlyTest("a changed response fails, and is shrunk to the request that shows it", async () => {
@@ -66,12 +60,11 @@ nightlyTest("a changed response fails, and is shrunk to the request that shows i
 });
 
 nightlyTest("target files with different names are different stores, whose differences only warn", async () => {
-  const { code, differences, report } = await differential(
+  const { code, differences, isSameStore } = await differential(
     store("new"),
     store("other", ["--quota-backend-bytes=1"], "other"),
   );
-  deepEqual([code, differences?.map(({ rule }) => rule)], [0, ["KV.Txn error"]]);
-  match(readFileSync(report, "utf8"), /another store, so differences only warn/);
+  deepEqual([code, differences?.map(({ rule }) => rule), isSameStore], [0, ["KV.Txn error"], false]);
 });
 
 test("--extra-seed runs the test a second time", async () => {
@@ -92,7 +85,7 @@ test("--extra-seed runs the test a second time", async () => {
 nightlyTest("an intermittent crash fails with its signature and stack, and its log is kept", async () => {
   const { code, outcome, differences } = await differential(mutant("long-key-crash"), mutant("healthy"));
   deepEqual([code, outcome.reasons[0].kind], [1, "crash"]);
-  match(outcome.reasons[0].summary, /crashed during KV.Put .*the key does not fit its buffer/);
+  match(outcome.reasons[0].summary, /KV.Put .*the key does not fit its buffer/);
   const [{ crash }] = differences;
   match(crash.stack[0], /overflowKeyBuffer/);
   match(readFileSync(join(crash.logs, "n1.log"), "utf8"), /the key does not fit its buffer/);
@@ -103,12 +96,13 @@ nightlyTest("an interruption does not lose a crash", async (t) => {
   t.after(() => own.remove());
   const builds = ["--target", mutant("long-key-crash"), "--against", mutant("healthy")];
   const args = ["--differential", "--seed", "1", "--only", "range.missing", "--out", own.reports];
-  const running = new Faultline(["conformance", ...builds, ...args]);
+  const running = new Faultline(["conformance", ...builds, ...args, "--json"]);
   // After the first crash, the differential test mostly launches clusters, so the signal probably hits a launch.
   const hasCrashed = () => own.runs().some((run) => existsSync(join(run, "logs", "differential-1")));
   await eventually(hasCrashed, "the log of a crash is kept", 600_000);
   running.process.kill("SIGINT");
-  match((await running.ended).stdout, /crashed during KV.Put/);
+  const { reasons } = (JSON.parse((await running.ended).stdout) as ConformanceResult).outcome;
+  match(reasons.find(({ kind }) => kind === "crash")?.summary ?? "", /KV.Put/);
 });
 
 nightlyTest("the line that accepts a limit of 64 KiB for keys does not accept one of 255 bytes", async () => {

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { getOrAdd } from "../../../../src/base/get-or-add.ts";
 import type { Build } from "../../../../src/harness/conformance/differential/build.ts";
 import { classesOf, occurrenceOf } from "../../../../src/harness/conformance/differential/classes.ts";
-import { evidenceOfDifferential } from "../../../../src/harness/conformance/differential/evidence.ts";
+import { differentialText, evidenceOfDifferential } from "../../../../src/harness/conformance/differential/evidence.ts";
 import { endingOfExit } from "../../../../src/harness/conformance/differential/exit.ts";
 import type { Reply } from "../../../../src/harness/conformance/differential/reply.ts";
 import { DifferenceSearch } from "../../../../src/harness/conformance/differential/search.ts";
@@ -17,6 +17,8 @@ import {
 } from "../../../../src/harness/conformance/differential/trial.ts";
 import { conformanceHead } from "../../../../src/harness/conformance/head.ts";
 import { decideOutcome } from "../../../../src/harness/model/outcome.ts";
+import { faultlineInProcess } from "../../../support/in-process.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 import { type Behaviour, build, compared } from "./scripted-build.ts";
 
 const ranging = (behaviour: Behaviour): Build => build({ "KV.Range": behaviour });
@@ -264,4 +266,17 @@ test("an interrupted candidate does not replace the example of a hang", async ()
     () => true,
   );
   assert.deepEqual([isStopped, finding.change.at], [true, 2]);
+});
+
+test("the result counts the compared requests, and says if differences only warn", async () => {
+  const { result } = await compared(build(), build());
+  assert.match(differentialText({ ...result, against: "old" }), /^\d+ requests? compared with old: no difference$/);
+  const ofOther = differentialText({ ...result, isSameStore: false });
+  assert.match(ofOther, /\(another store, so differences only warn\): no difference$/);
+});
+
+test("--differential needs --against", async (t) => {
+  const { code, stderr } = await faultlineInProcess("conformance", "--differential", "--out", temporaryFolder(t));
+  assert.equal(code, 64);
+  assert.match(stderr, /--differential needs the previous build: pass --against/);
 });

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
-import { readEvents } from "../../../../src/harness/stored/run-files.ts";
+import { readEvents, readVerdict } from "../../../../src/harness/stored/run-files.ts";
 import { faultline, Workspace } from "../../../support/faultline.ts";
 import { nightlyCases, nightlyTest } from "../../../support/nightly.ts";
 
@@ -24,19 +24,23 @@ function set(...settings: string[]): string[] {
   return settings.flatMap((setting) => ["--set", setting]);
 }
 
-for (const [mutant, group, finding] of [
-  ["unsaved-promotion", "members", /diverged member list: .*learner on .*\(after MemberPromote, /],
+for (const [mutant, group, anomaly, change] of [
+  ["unsaved-promotion", "members", "diverged member list", "MemberPromote"],
   ...nightlyCases(
-    ["revive-members", "members", /diverged member list: .*\(after MemberRemove, /],
-    ["drift-alarms", "alarms", /diverged alarm list: .*\(after Alarm, /],
-    ["unsaved-password", "auth", /diverged auth store: latest password .*\(after UserChangePassword, /],
-    ["unsaved-compaction", "compaction", /lost compaction: revision \d+: .*readable on .*\(after Compact, /],
+    ["revive-members", "members", "diverged member list", "MemberRemove"],
+    ["drift-alarms", "alarms", "diverged alarm list", "Alarm"],
+    ["unsaved-password", "auth", "diverged auth store", "UserChangePassword"],
+    ["unsaved-compaction", "compaction", "lost compaction", "Compact"],
   ),
 ] as const)
   test(`the restarts after a change expose ${mutant}, also in the stored run`, async (t) => {
     const settings = set(`faults.0.change-and-restart.changes=[${group}]`, "phases.1.duration=1s");
     const { output, folder } = await run(t, "durability", 2, "--target", `mutant:${mutant}`, ...settings);
-    assert.match(output, finding);
+    const findings = readVerdict(folder).checks.flatMap((check) => check.findings);
+    assert.ok(
+      findings.some((finding) => finding.class === anomaly && finding.shape === change),
+      output,
+    );
     assert.equal((await faultline("check", folder)).code, 2);
   });
 

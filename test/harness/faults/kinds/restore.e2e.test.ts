@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { restoreCostText } from "../../../../src/harness/report/text/event.ts";
 import { readTables } from "../../../../src/harness/run/evaluate/read-tables.ts";
 import { historyOf, readEvents, readSamples, readVerdict } from "../../../../src/harness/stored/run-files.ts";
 import { faultline, Workspace } from "../../../support/faultline.ts";
@@ -34,7 +35,7 @@ test("a restored run passes, counts what it lost, and gets the same verdict from
       endNs < restored.atNs && outcome.kind === "ok" && outcome.response.revision > restored.revision,
   );
   assert.equal(readSamples(run).restore?.lostWrites, lost.length);
-  assert.match(stdout, new RegExp(`restore +${lost.length} acknowledged writes? lost`));
+  assert.ok(stdout.includes(restoreCostText(readSamples(run).restore)), stdout);
   assert.match(readFileSync(join(run, "report.html"), "utf8"), /Lost writes/);
 
   const summaries = (): readonly string[] => readVerdict(run).checks.map(({ summary }) => summary);

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { readEvents } from "../../../../src/harness/stored/run-files.ts";
+import { readEvents, readVerdict } from "../../../../src/harness/stored/run-files.ts";
 import { Workspace } from "../../../support/faultline.ts";
 import { nightlyTest } from "../../../support/nightly.ts";
 
@@ -92,7 +92,7 @@ test("a new member that cannot join fails the run with its reason, and no later 
   };
   const { code, stdout, stderr } = await run(place, [{ to: broken.target, by: "replacement" }, { to: "ts" }], [later]);
   assert.equal(code, 1, stderr + stdout);
-  assert.match(stdout, /VERDICT FAIL.*n3.*too many learner members/);
+  assert.match(readVerdict(place.runs()[0]).headline, /n3.*too many learner members/);
   assert.deepEqual(
     readEvents(place.runs()[0]).flatMap((event) =>
       event.kind === "fault-unproven" && event.fault !== "later" ? [event.reason] : [],
@@ -106,9 +106,10 @@ test("a flag that the new build refuses is named before the launch, or else when
   const refusal = 'console.error("etcd-ts: unknown flag --strict-reconfig-check"); process.exit(64);';
   const late = await run(place, [{ to: build(place, "late", refusal).target }]);
   assert.equal(late.code, 3, late.stderr + late.stdout);
-  assert.match(late.stdout, /VERDICT INCONCLUSIVE +n\d did not start: unknown flag --strict-reconfig-check/);
-  assert.match(readFileSync(join(place.runs()[0], "verdict.json"), "utf8"), /"flag-refused"/);
-  assert.doesNotMatch(late.stdout, /crashed|shrink/);
+  const { outcome, crashed } = readVerdict(place.runs()[0]);
+  assert.deepEqual([outcome.reasons[0].cause, crashed], ["flag-refused", []]);
+  assert.match(outcome.reasons[0].summary, /n\d .*unknown flag --strict-reconfig-check/);
+  assert.doesNotMatch(late.stdout, /faultline shrink/);
 
   const { target } = build(place, "early");
   const main = `if (process.argv.includes("--strict-reconfig-check=false")) { ${refusal} } await import("${SERVER}");`;
@@ -124,6 +125,6 @@ nightlyTest("a new member that never finds the cluster fails the run, also while
   const lost = build(place, "lost", 'console.error("panic: error validating peerURLs"); process.exit(1);');
   const { code, stdout, stderr } = await run(place, [{ to: lost.target, by: "replacement" }, { to: "ts" }]);
   assert.equal(code, 1, stderr + stdout);
-  assert.match(stdout, /VERDICT FAIL.*n3.*error validating peerURLs/);
+  assert.match(readVerdict(place.runs()[0]).headline, /n3.*error validating peerURLs/);
   assert.equal(lost.started().length, 10);
 });

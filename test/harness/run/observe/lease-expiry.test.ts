@@ -25,6 +25,7 @@ async function healsAt(
   script: readonly { atNs: number }[],
   settings: object = {},
   signal?: AbortSignal,
+  note: (text: string) => void = () => undefined,
 ): Promise<number> {
   const future = [at(0, "tapped"), ...script];
   const records: unknown[] = [];
@@ -44,7 +45,7 @@ async function healsAt(
   advance(1000);
   const app = { name: "a", count: 2, leads: { outputDelayMs: 500 }, ...settings };
   const times = { sinceNs: 1e9, nowNs: () => nowMs * 1e6, clock, signal };
-  const callbacks = { note: () => undefined, isSilentSince: () => false };
+  const callbacks = { note, isSilentSince: () => false };
   await outlastLease({ app, records, caughtUp: async () => {}, instances: ["a-n1"], ...callbacks, ...times } as never);
   return nowMs / 1000;
 }
@@ -93,4 +94,10 @@ test("without a successor, it is verified only if the holder has stepped down an
   await rejects(healsAt([...steppedDown, successor(154)]), /no other instance took over/);
   await rejects(healsAt([...HOLDER, ended(60)]), /no successor appeared/);
   await rejects(healsAt([...HOLDER, ended(60)], { count: 1 }), /no successor appeared/);
+});
+
+test("a note says whose lease the fault waits for", async () => {
+  const notes: string[] = [];
+  await healsAt([...HOLDER, ended(60)], { leads: undefined }, undefined, (text) => notes.push(text));
+  equal(notes[0], "waiting for the lease of a-n1 to end (TTL 60 s)");
 });

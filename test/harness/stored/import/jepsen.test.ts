@@ -96,7 +96,7 @@ test("Porcupine's histories are checked key by key, with unknown outcomes", asyn
   assert.match(await refusal(checkContent(edn(...GOOD), "porcupine")), /^h:1: unsupported operation :write/);
 });
 
-slowTest("unmodelled workloads and malformed histories are refused with their line and cause", async () => {
+test("unmodelled workloads and malformed histories are refused with their line and cause", async () => {
   const cases: readonly (readonly [string | Uint8Array, RegExp])[] = [
     [edn(...GOOD, "0 invoke add 1"), /^h:7: unsupported operation :add: the register model has :read, :write, :cas; /],
     [edn("0 invoke txn [[:append 1 2]]"), /^h:1: unsupported operation :txn/],

@@ -55,7 +55,7 @@ slowTest("the plan, its command and its estimate follow the recovery time", asyn
   equal(timingOf(await entryOf(storeOf("slowest", { electionTimeout: "50s" }))), "6+1005 1019+1005 of 2541, TTL 1010");
 });
 
-slowTest("the time that stretching adds does not count against the budget", async (t) => {
+test("the time that stretching adds does not count against the budget", async (t) => {
   const runOf = async (keys: object, result: object = {}) => {
     const text = JSON.stringify({ name: "own", mustFail: null, ...keys });
     const suite = await loadSuite("-", { registry: BUILT_IN, target: [SLOW] }, text);
@@ -121,7 +121,7 @@ slowTest("a kill is added if only the role behind the leader may lose a process"
   equal(timingOf(await entryOf(layered("10s"), { comparePrevious: true }, { against: "ts" })), AS_SHIPPED);
 });
 
-slowTest("an entry's own settings stay", async () => {
+test("an entry's own settings stay", async () => {
   for (const [set, expected] of [
     [{ "faults.0": null, leases: null }, "39+65 of 151, TTL undefined"],
     [{ "leases.ttl": "99s" }, "6+65 79+65 of 191, TTL 99"],

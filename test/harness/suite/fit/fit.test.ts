@@ -43,7 +43,7 @@ slowTest("in containers, the release suite leaves out the upgrade of a target fi
   await assert.rejects(suiteOf("upgrades: [upgrade-aged]", builds), /upgraded only with --runtime process/);
 });
 
-slowTest("each target runs its own fit, which its result reports and its command repeats", async (t) => {
+test("each target runs its own fit, which its result reports and its command repeats", async (t) => {
   const suite = await suiteOf("plans: [faults, locks], metrics: [put.run.p50], regressions: warn", {
     target: ["kine", "ts"],
   });
@@ -153,7 +153,7 @@ test("a known failure may name a check that only a later target has", async () =
   await assert.rejects(suiteOf(keys, { target: ["kine"] }), /"hashes" is not a check of that plan/);
 });
 
-slowTest("in containers an entry loses its optional settings, and without any it is skipped", async () => {
+test("in containers an entry loses its optional settings, and without any it is skipped", async () => {
   const interrupt = "faults.1.defragment.interrupt";
   const entryOf = async (runtime?: string, ...optionalSettings: string[]) => {
     const plans = JSON.stringify([{ plan: "interruptions", skipIfUnsupported: true, optionalSettings }]);

@@ -4,6 +4,7 @@ import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { conclude } from "../../../../src/harness/bench/compare/conclude.ts";
 import { about, evidenceOf, isNotable } from "../../../../src/harness/model/outcome.ts";
+import { searchStartText } from "../../../../src/harness/report/text/onset.ts";
 import { comparisonRecord } from "../../../../src/harness/suite/kinds/comparison-record.ts";
 import { CPU, findingsOf, pairOf } from "../../bench/compare/simulated.ts";
 import { withOutages } from "../fake-runner.ts";
@@ -125,7 +126,9 @@ test("a slowdown lists its commits and its function once, and a graver failure t
   const slow = await night(1.5);
   assert.match(slow.text, /adds 1 commit:\n +\w+ slower \(Test\)\n.*\n +auditKey \(kv\.ts\), under range: /);
   assert.deepEqual(slow.text.match(/faultline bisect .*/g), [slow.suiteRun.bisect.command]);
-  assert.match(slow.text, /The search starts at the previous build, because the limit refers to it\. Find the commit:/);
+  assert.ok(
+    slow.onset.isPaired && slow.text.includes(searchStartText(slow.onset)) && searchStartText(slow.onset) !== "",
+  );
   nights.commit("stale");
   const both = await night(1.5, STALE_READ);
   assert.match(both.text, /stale \(Test\).*bisect safety.*slower \(Test\).*auditKey.*bisect steady/s);

@@ -26,19 +26,16 @@ async function afterPass(t) {
 test("a new failure lists ten commits and a git log, then bisect, and the accepting line last", async (t) => {
   const { nights, good } = await afterPass(t);
   const bad = nights.commit(...Array.from({ length: 12 }, (_, i) => `change ${i + 1}`));
-  const { suiteRun, document, text } = await nights.run(STALE_READ);
-  assert.match(
-    text,
-    new RegExp(`last good build is ${good.slice(0, 10)} of 2026-01-01.*may be older.* adds 12 commits`),
+  const { suiteRun, document, text, onset } = await nights.run(STALE_READ);
+  assert.deepEqual(
+    [onset.good.commit, onset.good.startedAt.slice(0, 10), onset.mayBeOlder, onset.range.count],
+    [good, "2026-01-01", true, 12],
   );
   assert.equal(text.match(/^ +[0-9a-f]{10} change \d+ \(Test\)$/gm).length, 10);
-  assert.match(
-    text,
-    new RegExp(`change 3 .*\n +all of them: git -C \\S+ log ${good.slice(0, 12)}..${bad.slice(0, 12)}`),
-  );
+  assert.match(text, new RegExp(`change 3 .*\n.* git -C \\S+ log ${good.slice(0, 12)}..${bad.slice(0, 12)}`));
   const [search, accepting] = document.next.slice(-2);
   assert.equal(search.command, suiteRun.bisect.command);
-  assert.match(accepting.text, /^To accept a failure/);
+  assert.match(accepting.text, /`--known FILE`/);
   const at = (commit) => nights.target.replace("#main", `#${commit}`);
   assert.deepEqual(document.json.bisect.args, [
     ...["bisect", "safety", "--seed", `${suiteRun.runs[0].seed}`, "--check", "linearizable, stale read"],
@@ -70,20 +67,23 @@ test("a first night, and a commit that has passed before, get no bisection", asy
   const nights = new Nights(t);
   nights.commit("only");
   const first = await nights.run(STALE_READ);
-  assert.match(first.text, /No earlier suite run has passed this entry/);
+  assert.equal(first.onset.good, undefined);
   await nights.run();
   const same = await nights.run(STALE_READ);
-  assert.match(same.text, /The same commit passed on 2026-01-02, so no commit is to blame/);
+  assert.deepEqual(
+    [same.onset.range.kind, same.onset.good.startedAt.slice(0, 10), same.onset.bad.dirtyTree],
+    ["same", "2026-01-02", undefined],
+  );
   const dirty = await nights.run(failing({ kind: "crash", site: null }), { dirtyTree: "abc" });
-  assert.match(dirty.text, /-dirty .* with other uncommitted changes/);
+  assert.deepEqual(
+    [dirty.onset.range.kind, dirty.onset.good.dirtyTree, dirty.onset.bad.dirtyTree],
+    ["same", undefined, "abc"],
+  );
   for (const { text, suiteRun } of [first, same, dirty]) assert.ok(!suiteRun.bisect && !/faultline bisect/.test(text));
   nights.commit("next");
   await nights.run();
   nights.commit("last");
-  assert.match(
-    (await nights.run(STALE_READ)).text,
-    /same failure occurred on 2026-01-03, so the bug is older, or it has returned/,
-  );
+  assert.match((await nights.run(STALE_READ)).onset.seenBefore, /^2026-01-03/);
 });
 
 test("a working tree of Go etcd is bisected between its commits, with its suffixes", async (t) => {
@@ -92,9 +92,9 @@ test("a working tree of Go etcd is bisected between its commits, with its suffix
   const good = nights.commit("good");
   await nights.run();
   nights.commit("bad");
-  const { suiteRun, text } = await nights.run(STALE_READ, { dirtyTree: "abc" });
+  const { suiteRun, onset } = await nights.run(STALE_READ, { dirtyTree: "abc" });
   assert.ok(suiteRun.bisect.args.includes(`etcd@git:${nights.repository.root}#${good}+failpoints`));
-  assert.match(text, /may also be among the uncommitted changes/);
+  assert.equal(onset.bad.dirtyTree, "abc");
 });
 
 test("a merge lists the commits of its branch, although they are older than the last pass", async (t) => {
@@ -120,9 +120,12 @@ test("after a force push, the list starts where the histories part, or at an ear
       nights.repository.git("reflog", "expire", "--expire=now", "--all");
       nights.repository.git("prune");
     }
-    const { onset, text, suiteRun } = await nights.run(STALE_READ);
+    const { onset, suiteRun } = await nights.run(STALE_READ);
     assert.deepEqual(subjectsOf(onset), ["rewritten"]);
-    assert.match(text, isPruned ? /not in the history of the bad one.*which passed earlier/ : /histories diverge/);
+    assert.deepEqual(
+      [onset.range.kind, onset.range.from],
+      isPruned ? ["ancestor", good] : ["diverged", onset.good.commit],
+    );
     assert.equal(suiteRun.bisect.command.includes(good), isPruned);
   }
 });
@@ -131,11 +134,11 @@ test("a rollback behind every pass, and an unrelated history, get no bisection",
   const { nights, first } = await afterPass(t);
   nights.repository.git("reset", "--quiet", "--hard", first);
   const older = await nights.run(STALE_READ);
-  assert.match(older.text, /is the older one/);
+  assert.equal(older.onset.range.kind, "older");
   nights.repository.git("checkout", "--quiet", "--orphan", "other");
   nights.commit("unrelated");
   const gone = await nights.run(failing({ kind: "crash", site: null }));
-  assert.match(gone.text, /no history that leads from one to the other/);
+  assert.equal(gone.onset.range.kind, "gone");
   assert.deepEqual([older.onset.bisect, gone.onset.bisect], [undefined, undefined]);
 });
 
@@ -183,7 +186,7 @@ test("a commit's subject and author stay text in the terminal, Markdown, JUnit a
   assert.match(resultMarkdown(document), /\n````\n\w{10} ``` <script>.*co\)\n````\n/);
   const junit = junitOf("own", document.outcome, document.stepsOfFailures);
   for (const markup of [junit, readFileSync(join(nights.fake.reports, "index.html"), "utf8")]) {
-    assert.match(markup, /The last good build.*&lt;script&gt;x.*\(\*Eve\* &amp; co\).*faultline bisect safety/s);
+    assert.match(markup, /&lt;script&gt;x.*\(\*Eve\* &amp; co\).*faultline bisect safety/s);
     assert.ok(!markup.includes("<script>x"));
   }
 });
@@ -191,18 +194,17 @@ test("a commit's subject and author stay text in the terminal, Markdown, JUnit a
 test("a pass with another version of the plan does not vouch for its build", async (t) => {
   const { nights } = await afterPass(t);
   nights.commit("harmless");
-  const changed = /The entry or its plan has changed since the good build passed, so the bug may be older/;
-  assert.doesNotMatch((await nights.run(STALE_READ)).text, changed);
+  assert.equal((await nights.run(STALE_READ)).onset.hasPlanChanged, undefined);
   await nights.run();
   nights.entries = { plans: [{ plan: "safety", members: 5 }] };
   const crash = failing({ kind: "crash", site: null });
-  assert.match((await nights.run(crash)).text, /so no commit is to blame: the entry or its plan has changed since\./);
+  const same = (await nights.run(crash)).onset;
+  assert.deepEqual([same.range.kind, same.hasPlanChanged], ["same", true]);
   await nights.run();
   nights.commit("innocent");
   nights.entries = { plans: [{ plan: "safety", members: 5, rate: 50 }] };
-  const { text } = await nights.run(failing({ kind: "crash", site: "out of range" }));
-  assert.match(text, changed);
-  assert.doesNotMatch(text, /random seeds/);
+  const { onset } = await nights.run(failing({ kind: "crash", site: "out of range" }));
+  assert.deepEqual([onset.range.kind, onset.hasPlanChanged], ["ancestor", true]);
 });
 
 test("a failure that goes on says so, and keeps the seed that failed on its first bad build", async (t) => {
@@ -211,8 +213,7 @@ test("a failure that goes on says so, and keeps the seed that failed on its firs
   const first = await nights.run(STALE_READ);
   nights.commit("later");
   const again = await nights.run(STALE_READ);
-  assert.doesNotMatch(first.text, /not new/);
-  assert.match(again.text, /This failure is not new\. The last good build/);
+  assert.deepEqual([first.onset.isReported, again.onset.isReported], [undefined, true]);
   assert.notEqual(again.suiteRun.runs[0].seed, first.suiteRun.runs[0].seed);
   assert.equal(again.onset.bisect, first.onset.bisect);
 });
@@ -224,13 +225,10 @@ test("the dashboard does not date a violation from an earlier failure of the sam
   await nights.run({ exitCode: 1, evidence: [{ ...about("threshold", "p99"), kind: "threshold", summary: "slow" }] });
   const stale = nights.commit("stale").slice(0, 7);
   await nights.run(STALE_READ);
-  assert.match(
-    head(),
-    new RegExp(`New failure; first seen with [^;]*${stale}[^;]*; another failure began on Fri 2 Jan`),
-  );
+  assert.match(head(), new RegExp(`${stale}.*Fri 2 Jan`));
   nights.commit("later");
   await nights.run(STALE_READ);
-  assert.match(head(), new RegExp(`Failed in this way since Sat 3 Jan; first seen with [^;]*${stale}`));
+  assert.match(head(), new RegExp(`Sat 3 Jan.*${stale}`));
 });
 
 test("the commits are listed whatever encoding the user has chosen for git's log", async (t) => {

@@ -1,14 +1,15 @@
 /** Runs the commands on stores whose target files declare what they lack and promise. */
 
-import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import { readdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { capacityPlan } from "../../../../src/harness/bench/compare/load.ts";
 import { findBuild, runAlone } from "../../../../src/harness/bench/compare/qualify.ts";
+import type { Outcome } from "../../../../src/harness/model/outcome.ts";
 import { loadPlanFile } from "../../../../src/harness/run/plan-file.ts";
-import { faultline } from "../../../support/faultline.ts";
+import { type CommandResult, faultline } from "../../../support/faultline.ts";
 import { nightlyTest } from "../../../support/nightly.ts";
 import { temporaryFolder } from "../../../support/resources.ts";
 import { FakeContext } from "../../run/series/series-context.ts";
@@ -53,26 +54,30 @@ test("a comparison's runs also leave out the default check for a store without H
   deepEqual(run.reasons, []);
 });
 
+const outcomeOf = ({ stdout }: CommandResult): Outcome => JSON.parse(stdout).verdict.outcome;
+
 test("a store without HashKV passes without the default check, and conformance says what to declare", async () => {
   const plain = write("plain", { roles: BEHIND_FRONT });
-  const run = await faultline("run", planOf(1), "--target", plain, ...OUT);
+  const run = await faultline("run", planOf(1), "--target", plain, ...OUT, "--json");
   equal(run.code, 0, run.stdout + run.stderr);
-  match(run.stdout, /check hashes was left out: the store does not implement HashKV/);
-  const listed = await faultline("run", planOf(1, { checks: ["hashes"] }), "--target", plain, ...OUT);
-  match(listed.stdout, /INCONCLUSIVE.*does not implement HashKV/s);
+  const leftOut = outcomeOf(run).notes.find(({ waived }) => waived?.by === "default-check");
+  equal(leftOut?.cause, "missing-call");
+  match(leftOut.summary, /hashes.*HashKV/);
+  const listed = await faultline("run", planOf(1, { checks: ["hashes"] }), "--target", plain, ...OUT, "--json");
+  deepEqual([listed.code, outcomeOf(listed).reasons[0].cause], [3, "missing-call"]);
 
   const conformance = (target: string) =>
     faultline("conformance", "--target", target, "--only", "range.key,maintenance.hash-kv", ...OUT);
   const before = await conformance(plain);
   equal(before.code, 1, before.stdout + before.stderr);
-  const [, logs = ""] = /the logs are kept in (\S+-conformance\S*)/.exec(before.stderr) ?? [];
+  const [logs = ""] = /\S+-conformance\S*\/logs\b/.exec(before.stderr) ?? [];
   deepEqual(readdirSync(dirname(logs)).sort(), ["logs", "report.html"]);
   match(readdirSync(logs).join(" "), /backend-n1\.log/);
   const [pasted] = /^lacks: \[maintenance\.hash-kv\]\ndeviations: \[\]$/m.exec(before.stdout) ?? [];
   const declared = write("declared", `name: declared\nroles: ${JSON.stringify(BEHIND_FRONT)}\n${pasted}`);
   const afterwards = await conformance(declared);
   equal(afterwards.code, 0, before.stdout + afterwards.stdout);
-  doesNotMatch(afterwards.stdout, /For the target file/);
+  doesNotMatch(afterwards.stdout, /^lacks: /m);
 });
 
 test("a new side that lacks more is refused by a suite and by fixed", async () => {
@@ -85,7 +90,7 @@ test("a new side that lacks more is refused by a suite and by fixed", async () =
   ]) {
     const { code, stderr } = await faultline(...words);
     equal(code, 64, stderr);
-    match(stderr, /promises less than .*: it gives up the support for lock/);
+    match(stderr, /old\.yaml.*\block\b/);
   }
   equal((await faultline("suite", suite, "--target", old, "--against", changed, "--list")).code, 0);
 });
@@ -102,11 +107,14 @@ test("fixed warns of what another store gives up, and does not pass it if that i
 
 test("an outage fails a store that has promised to serve, and is said to be unchecked without a promise", async () => {
   const plan = planOf(9, { faults: [{ kill: { member: "n1" }, role: "backend", at: "500ms", duration: "8s" }] });
-  const runWith = (availability: object) =>
-    faultline("run", plan, "--target", write("store", { roles: BEHIND_FRONT, availability }), ...OUT);
-  const broken = await runWith({ recoveryTime: "1s", mayLose: { backend: "all" } });
+  const runWith = (availability: object, ...args: readonly string[]) =>
+    faultline("run", plan, "--target", write("store", { roles: BEHIND_FRONT, availability }), ...OUT, ...args);
+  const broken = await runWith({ recoveryTime: "1s", mayLose: { backend: "all" } }, "--json");
   equal(broken.code, 1, broken.stdout + broken.stderr);
-  match(broken.stdout, /FAIL.*put/s);
+  ok(
+    outcomeOf(broken).reasons[0].outages.some(({ what }) => what === "put"),
+    broken.stdout,
+  );
   const silent = await runWith({});
   equal(silent.code, 0, silent.stdout + silent.stderr);
   match(silent.stdout.replace(/\s+/g, " "), /not across a failover.*target file has no `availability\.mayLose`/);

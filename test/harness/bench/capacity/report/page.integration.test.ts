@@ -5,15 +5,11 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { curveOf } from "../../../../../src/harness/bench/capacity/report/curves.ts";
-import { capacityDocument } from "../../../../../src/harness/bench/capacity/report/document.ts";
-import type { Capacity, CapacityResult } from "../../../../../src/harness/model/capacity.ts";
-import { resultPage } from "../../../../../src/harness/report/document/page.ts";
+import type { Capacity } from "../../../../../src/harness/model/capacity.ts";
 import { temporaryFolder } from "../../../../support/resources.ts";
 import { inBrowser, NO_BROWSER } from "../../../report/in-browser.ts";
 import { queue, simulate } from "../simulated.ts";
-
-const capacityPage = (result: CapacityResult): Promise<string> => resultPage(capacityDocument(result, "."));
-const withoutScripts = (page: string): string => page.replace(/<script>.*?<\/script>/gs, "");
+import { capacityPage, withoutScripts } from "./pages.ts";
 
 test("each read mode has a curve for each target, and a target's name stays text", async () => {
   const names = ["ts", "etcd=<img src=x>"];
@@ -52,16 +48,6 @@ test("a heat map has every cell's rate as text, marks lower bounds, and shades h
     rows.map(([, mode, row]) => [mode, cells(row ?? "")]),
     varied["read-mode"].map((mode) => [mode, expected]),
   );
-});
-
-test("a benchmark without a completed step still has a report", async () => {
-  const result = await simulate((_, { context }) => {
-    context.interruption.by = "SIGTERM";
-    return { p99Ms: 1 };
-  });
-  const page = withoutScripts(await capacityPage(result));
-  assert.match(page, /<h1>Interrupted by SIGTERM.*No step was completed/s);
-  assert.doesNotMatch(page, /NaN|undefined|Infinity/);
 });
 
 test("on a narrow screen, no value needs scrolling sideways", { skip: NO_BROWSER }, async (t) => {

@@ -1,12 +1,9 @@
 /** Directed plans have what their goal needs, on every kind of target. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { z } from "zod";
 import { loadDurationMs, type Plan, type PlannedFault } from "../../../../../../src/harness/model/plan.ts";
 import { effectiveSettings } from "../../../../../../src/harness/plan/effective-settings.ts";
 import { settingsOf } from "../../../../../../src/harness/plan/workloads.ts";
-import { PluginError } from "../../../../../../src/harness/plugins/error.ts";
-import { withPlugin } from "../../../../../../src/harness/plugins/plugin.ts";
 import { BUILT_IN } from "../../../../../../src/harness/registry.ts";
 import { activitiesOf } from "../../../../../../src/harness/reproduce/hunt/generate/directed/activities.ts";
 import { pairKey, possiblePairs } from "../../../../../../src/harness/reproduce/hunt/generate/directed/pairs.ts";
@@ -16,17 +13,10 @@ import { directedPlan } from "../../../../../../src/harness/reproduce/hunt/gener
 import type { SearchSpace } from "../../../../../../src/harness/reproduce/hunt/generate/search-space.ts";
 import { buildOf } from "../../../../cluster/programs.ts";
 import { hasFault, searchSpaceFor } from "../search-spaces.ts";
+import { kindsIn, planOf } from "./spaces.ts";
 
 const TS = searchSpaceFor("ts");
 const INSTRUMENTED = searchSpaceFor("etcd@3.7.5+instrumented");
-
-function planOf(space: SearchSpace, goal: Goal, seed = 1): Plan {
-  return directedPlan(seed, "directed", space, goal) ?? assert.fail(`impossible: ${JSON.stringify(goal)}`);
-}
-
-function kindsIn({ faults }: Plan, phase: string): readonly string[] {
-  return faults.filter((planned) => planned.phase === phase).map(({ fault }) => fault.kind);
-}
 
 function directedFaults(plan: Plan, space: SearchSpace): readonly PlannedFault[] {
   return plan.faults.filter((planned) => activityOf(planned, space) !== null);
@@ -197,30 +187,4 @@ test("scenarios leave out the triggers of a checkout's known bugs", () => {
     const plan = planOf(space, { kind: "crash", activity }, seed);
     assert.doesNotMatch(JSON.stringify([plan.phases, plan.faults]), /rewrite|look-back|needs-snapshot|"grow"/);
   }
-});
-
-test("a plugin's activity and state are crashed and paired like the others", () => {
-  const faultWith = (name: string, activities: unknown) => ({
-    name,
-    description: name,
-    settings: z.strictObject({}),
-    inject: () => Promise.reject(new Error("nothing runs here")),
-    ranges: { activities },
-  });
-  const spaceWith = (...faults: readonly object[]): SearchSpace =>
-    searchSpaceFor("ts", { registry: withPlugin(BUILT_IN, { faults }, "plugin") });
-  const space = spaceWith(
-    faultWith("rotate", [{ name: "key rotation" }]),
-    faultWith("heat", [{ name: "hot", isState: true }]),
-  );
-  assert.deepEqual(kindsIn(planOf(space, { kind: "crash", activity: "key rotation" }), "again"), ["rotate"]);
-  const pair = { first: "hot", second: "key rotation" };
-  assert.ok(possiblePairs(space).map(pairKey).includes(pairKey(pair)));
-  assert.deepEqual(kindsIn(planOf(space, { kind: "pair", ...pair }), "steady").slice(0, 2), ["heat", "rotate"]);
-  assert.throws(() => spaceWith(faultWith("odd", "rotation")), /activities must be a list/);
-  assert.throws(() => spaceWith(faultWith("odd", [{ name: "a", shownBy: "b" }])), /shownBy .* must be one of/);
-  assert.throws(() => spaceWith(faultWith("odd", [{ name: "a", until: "b" }])), /until .* must be one of/);
-  assert.throws(() => spaceWith({ ...faultWith("odd", []), ranges: { hold: {} } }), /hold must have a function/);
-  const broken = faultWith("broken", [{ name: "breaking", settings: () => assert.fail("broken") }]);
-  assert.throws(() => activitiesOf(spaceWith(broken)), PluginError);
 });
