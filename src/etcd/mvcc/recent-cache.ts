@@ -4,14 +4,13 @@
  */
 
 import { assert } from "../../base/assert.ts";
-import { Slabs } from "../../base/shared-bytes.ts";
 import type { StoredKeyValue } from "../model.ts";
 import type { Slot } from "./key-table.ts";
+import { VERSION_SLABS } from "./storage.ts";
 
 /** The limit for each of the cache's two generations. */
 const BYTES_MAX = 4 * 1024 * 1024;
 const COPIED_MAX_BYTES = 1024;
-const READ = new Slabs();
 
 export class RecentCache {
   #younger = new Map<Slot, StoredKeyValue>();
@@ -34,13 +33,14 @@ export class RecentCache {
     return kv;
   }
 
-  /** Like `keep`, for a version that was read. It is copied, because it would outlive the rest of its slab. */
-  keepRead(slot: Slot, kv: StoredKeyValue): void {
-    if (this.#younger.get(slot) === kv) return;
-    const { key, createRevision, modRevision, version, value, lease } = kv;
-    // A large version has a buffer of its own.
-    if (key.length + value.length > COPIED_MAX_BYTES) this.keep(slot, kv);
-    else this.keep(slot, { key: READ.copy(key), createRevision, modRevision, version, value: READ.copy(value), lease });
+  /** Like `get`, for a point read, which keeps the version in the younger generation. */
+  use(slot: Slot, main: number): StoredKeyValue | null {
+    const young = this.#younger.get(slot);
+    const kv = young ?? this.#older.get(slot);
+    if (kv === undefined) return null;
+    assert(kv.modRevision === main, "the cached version is the newest", { main });
+    if (young === undefined) this.keep(slot, moved(kv));
+    return kv;
   }
 
   /** Caches `kv` as the key's newest version. */
@@ -60,4 +60,18 @@ export class RecentCache {
     this.#younger.delete(slot);
     this.#older.delete(slot);
   }
+}
+
+/** Copies a small version, which would outlive the others in its slab. A large one has a buffer of its own. */
+function moved(kv: StoredKeyValue): StoredKeyValue {
+  const { key, createRevision, modRevision, version, value, lease } = kv;
+  if (key.length + value.length > COPIED_MAX_BYTES) return kv;
+  return {
+    key: VERSION_SLABS.copy(key),
+    createRevision,
+    modRevision,
+    version,
+    value: VERSION_SLABS.copy(value),
+    lease,
+  };
 }

@@ -46,14 +46,14 @@ interface StoredBytes {
   readonly value: Uint8Array;
 }
 
-/** The write buffer and the cache of recent versions both drop puts in the order of their writing. */
-const WRITTEN = new Slabs();
+/** Only for versions that enter the cache of recent ones, which drops them in about the same order. */
+export const VERSION_SLABS: Slabs = new Slabs();
 
 /** Stores a put. */
 export function writeVersion(storage: StoreStorage, main: Revision, sub: number, change: KeyValue): StoredKeyValue {
   // A small message shares its buffer with short-lived ones and would keep it alive, so it is copied.
   const message = KeyValue.encode(change);
-  const encoded = message.length > SHARED_MAX_BYTES ? message : WRITTEN.copy(message);
+  const encoded = message.length > SHARED_MAX_BYTES ? message : VERSION_SLABS.copy(message);
   storage.put(KEY_BUCKET, revisionKey(main, sub, false), encoded);
   // Decode the stored bytes, so that the result does not keep the request's buffer alive.
   return decodeVersion(encoded, main);
@@ -127,6 +127,13 @@ export function readVersion(storage: BucketReader, { main, sub }: Version): Stor
   const bytes = storage.get(KEY_BUCKET, putKeyForLookup(main, sub));
   assert(bytes !== null, "the index and the values agree", { main, sub });
   return decodeVersion(bytes, main);
+}
+
+/** Like `readVersion`, for a version that will be cached. */
+export function readVersionToCache(storage: BucketReader, { main, sub }: Version): StoredKeyValue {
+  const bytes = storage.peek(KEY_BUCKET, putKeyForLookup(main, sub));
+  assert(bytes !== null, "the index and the values agree", { main, sub });
+  return decodeVersion(VERSION_SLABS.copy(bytes), main);
 }
 
 /** A stored put that is read at most once, and not at all if `cached` has it. */

@@ -44,6 +44,7 @@ import {
   peekVersion,
   prefetchVersions,
   readVersion,
+  readVersionToCache,
   type StoreStorage,
   writeTombstone,
   writeVersion,
@@ -184,9 +185,12 @@ export class MvccStore implements StoreView {
     const slot = this.#loadedIndex().get(key);
     const version = slot === null ? null : this.#table.at(slot, at);
     if (slot === null || version === null) return null;
-    const kv = this.#load(slot, version);
+    if (version.main !== this.#table.main(slot)) return readVersion(this.#storage, version);
+    const cached = this.#recent.use(slot, version.main);
+    if (cached !== null) return cached;
     // Only point reads fill the cache: a single range would evict all hot keys.
-    if (version.main === this.#table.main(slot)) this.#recent.keepRead(slot, kv);
+    const kv = readVersionToCache(this.#storage, version);
+    this.#recent.keep(slot, kv);
     return kv;
   }
 

@@ -418,15 +418,19 @@ test("a compaction removes versions in the storage's order, whatever the order o
   );
 });
 
-test("cached versions that were read keep no slab of other reads alive", () => {
-  const storage = new MemoryBuckets();
-  const store = new MvccStore(storage, { knobs: { ...KNOBS, cachedKeys: 1000 } });
-  // The cache keeps only the first few keys of a large revision.
-  for (let n = 0; n < 4000; n++) store.put(bytes(`${n}`), new Uint8Array(900), 0n);
-  store.commit();
-  const read = (n: number): Uint8Array => store.get(bytes(`${n}`), NEWEST)?.value ?? assert.fail();
-  const scattered = Array.from({ length: 100 }, (_, n) => 2000 + 20 * n);
-  for (const n of scattered) read(n);
-  const slabs = new Set(scattered.map((n) => read(n).buffer));
-  assert.ok(slabs.size <= 26, `${slabs.size} slabs`);
-});
+for (const [where, cachedKeys] of [
+  ["storage", 1000],
+  ["the cache's older generation", 4000],
+] as const)
+  test(`hot versions that came from ${where} keep no slab of cold ones alive`, () => {
+    const store = new MvccStore(new MemoryBuckets(), { knobs: { ...KNOBS, cachedKeys } });
+    for (let n = 0; n < 4000; n++) {
+      store.put(bytes(`${n}`), new Uint8Array(900), 0n);
+      store.commit();
+    }
+    const read = (n: number): Uint8Array => store.get(bytes(`${n}`), NEWEST)?.value ?? assert.fail();
+    const hot = Array.from({ length: 100 }, (_, n) => 20 * n);
+    for (const n of hot) read(n);
+    const slabs = new Set(hot.map((n) => read(n).buffer));
+    assert.ok(slabs.size <= 26, `${slabs.size} slabs`);
+  });
