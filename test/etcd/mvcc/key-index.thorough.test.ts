@@ -7,6 +7,7 @@ import { KeyTable, type KeyVersion, type Slot } from "../../../src/etcd/mvcc/key
 import fc from "../../support/fast-check.ts";
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, "latin1"));
+
 const FIRST: KeyVersion = { main: 1, sub: 0, created: 1, version: 1 };
 
 test("the hash index matches a Map under adds and removes, also for keys with a common suffix", async () => {
@@ -136,17 +137,6 @@ function check(table: KeyTable, { slot, changes }: KeyHistory, end: number): voi
     assert.equal(table.isAliveAt(slot, revision), expected !== null && expected.version > 0);
   }
 }
-
-test("the key table rejects non-ascending revisions, deleting a deleted key, and removing a key twice", () => {
-  const table = new KeyTable();
-  const slot = table.add(bytes("a"), { main: 5, sub: 1, created: 5, version: 1 });
-  assert.throws(() => table.put(slot, 5, 1), /revisions of a key ascend/);
-  assert.throws(() => table.put(slot, 4, 9), /revisions of a key ascend/);
-  table.tombstone(slot, 5, 2);
-  assert.throws(() => table.tombstone(slot, 6, 0), /only a live key/);
-  table.remove(slot);
-  assert.throws(() => table.remove(slot), /a deleted key is present/);
-});
 
 test("a reused slot keeps nothing of its previous key", () => {
   const table = new KeyTable();

@@ -1,41 +1,14 @@
 /** The releases and commits between two targets. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatTarget, readLaunchedTarget } from "../../../src/harness/plan/target.ts";
 import { type Location, search } from "../../../src/harness/reproduce/bisect/search.ts";
-import { TARGET_KINDS } from "../../../src/harness/targets/catalogue.ts";
 import { lineageOf } from "../../../src/harness/targets/lineage.ts";
 import { ScratchRepository } from "../../support/git.ts";
 import { temporaryDirectory } from "../cluster/support.ts";
+import { between, CONTEXT, read } from "./ends.ts";
 
-const CONTEXT = { environment: process.env, log: () => {}, signal: new AbortController().signal };
-const read = (text: string) => readLaunchedTarget(text, TARGET_KINDS, "t");
-const between = (good: string, bad: string) => lineageOf(read(good), read(bad), CONTEXT);
 /** Commits a change of etcd-ts's source. */
 const edit = (repository: ScratchRepository, subject: string) => repository.commit(subject, { [`src/${subject}`]: "" });
-
-test("releases lead through the first of each later series, and keep their suffix", async () => {
-  const { line, isFix, targetOf } = await between("etcd@3.6.2+instrumented", "etcd@3.4.23+instrumented");
-  assert.equal(isFix, true);
-  assert.deepEqual(
-    line.map((revision) => formatTarget(targetOf(revision), TARGET_KINDS)),
-    ["3.4.23", "3.5.0", "3.6.0", "3.6.1", "3.6.2"].map((version) => `etcd@${version}+instrumented`),
-  );
-  const patches = await between("etcd@3.5.9", "etcd@3.5.11");
-  assert.deepEqual([patches.isFix, ...patches.line.map(({ id }) => id)], [false, "3.5.9", "3.5.10", "3.5.11"]);
-});
-
-test("ends that no line connects are refused", async () => {
-  for (const [good, bad, message] of [
-    ["ts", "etcd", /must be two releases/],
-    ["etcd@3.5.4", "etcd@git:.#main", /must be two releases/],
-    ["etcd@3.5.4", "etcd@3.5.5+instrumented", /with equal suffixes$/],
-    ["etcd@3.5.4", "etcd@3.5.4", /are the same release$/],
-    ["etcd@3.5.4", "etcd@3.6.0-rc.1", /must be final releases/],
-    ["ts@git:.#main", "ts@git:.", /not a working tree/],
-  ] as const)
-    await assert.rejects(between(good, bad), { name: "PlanError", message });
-});
 
 test("every commit is found, also on a branch that forked before the older end and merged the main line", async (t) => {
   const repository = new ScratchRepository(temporaryDirectory(t));

@@ -15,19 +15,16 @@ import {
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { formatTarget, readLaunchedTarget } from "../../../src/harness/plan/target.ts";
-import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { loadPlanText } from "../../../src/harness/run/plan-file.ts";
 import { atTestedCommits } from "../../../src/harness/run/tested-source.ts";
-import { loadSuite } from "../../../src/harness/suite/load.ts";
 import { PATCHES } from "../../../src/harness/targets/go-overlay.ts";
 import { findProgram } from "../../../src/harness/targets/resolve.ts";
 import { withPinnedSources } from "../../../src/harness/targets/source/pinned.ts";
 import { ScratchRepository } from "../../support/git.ts";
 import { NO_DOWNLOADS } from "../../support/no-downloads.ts";
 import { temporaryDirectory } from "../cluster/support.ts";
+import { KINDS, PLAN } from "./source-kinds.ts";
 
-const KINDS = BUILT_IN.targets;
-const PLAN = "name: p\nphases: [{ name: a, open: { ratePerSecond: 1 }, duration: 60s, mix: { put: 1 } }]\n";
 const GO_FILES = {
   "server/go.mod": "replace api => ../api\n// replace raft => /src/raft\n",
   "server/main.go": "echo first\n",
@@ -178,32 +175,6 @@ test("commits of etcd-ts share their dependencies by lock file, and their build 
   const { command, label } = await find("ts@git:DIR", true);
   assert.match(`${label}: ${command.join(" ")}`, /^etcd-ts 9\.0\.0 \(\w{7}-dirty\): .*mutants\/main\.js healthy$/);
   assert.ok(existsSync(join(command.at(-2) as string, "../../../../node_modules/.bin/tsc")));
-});
-
-test("source targets are written back as they were read, and malformed ones are explained", () => {
-  const normal = (text: string): string => formatTarget(readLaunchedTarget(text, KINDS, "t"), KINDS);
-  for (const text of ["ts@git:.", "ts@git:../a b#fix/#12~2", "etcd@git:/etcd#v3.6.0+failpoints+instrumented"])
-    assert.equal(normal(text), text);
-  assert.equal(normal("ts@git:.#main+instrumented"), "ts@git:.#main");
-  for (const text of ["ts@git:", "etcd@git:.#", "etcd@git:#main", "ts@git:.#--all", "etcd@git:https://example.com/e"])
-    assert.throws(() => normal(text), /must name a clone on this machine/);
-});
-
-test("a source target that a file names needs consent, and loading the file does not look for it", async () => {
-  const source = "etcd@git:/missing";
-  const load = (text: string, options = {}) => loadPlanText(text, "p.yaml", ".", options);
-  const named = `${PLAN}target: ${source}`;
-  const stored = JSON.stringify((await load(named, { trust: true })).plan);
-  for (const text of [named, stored]) {
-    await assert.rejects(load(text), /names the source target .* add --target \S+ or --trust$/);
-    await load(text, { target: source });
-  }
-  await assert.rejects(load(PLAN, { set: [`target=${source}`] }), /names the source target/);
-  const upgrading = `${PLAN}faults: [{ upgrade: { to: "${source}" }, phase: a }]`;
-  await assert.rejects(load(upgrading, { target: "etcd" }), /add --upgrade-to \S+ or --trust$/);
-  await load(upgrading, { target: "etcd", upgradeTo: source });
-  const suite = `name: s\nbudget: 1h\ntargets: ["${source}"]\nplans: [short]`;
-  await assert.rejects(loadSuite("-", { registry: BUILT_IN }, suite), /names the source target .* add --trust$/);
 });
 
 test("index flags hide neither an edit nor a deletion", async (t) => {

@@ -7,6 +7,7 @@ import type { Lock } from "../../src/client/app/lock.ts";
 import type { Session } from "../../src/client/app/session.ts";
 import type { ClientOptions } from "../../src/client/client.ts";
 import { StatusCode } from "../../src/grpc/status.ts";
+import { slowTest } from "../support/effort.ts";
 import { LogicalCluster, type TestClient } from "./logical-cluster.ts";
 import { track } from "./logical-network.ts";
 
@@ -26,7 +27,7 @@ async function keys(cluster: LogicalCluster, etcd: Etcd, prefix: string): Promis
 const aborted = (signal: AbortSignal): Promise<unknown> =>
   new Promise((resolve) => signal.addEventListener("abort", resolve));
 
-test("a lock excludes other sessions and the session's own callers, with a growing fencing token", async () => {
+slowTest("a lock excludes other sessions and the session's own callers, with a growing fencing token", async () => {
   const cluster = await LogicalCluster.start(1);
   const [a, b] = [await open(cluster), await open(cluster)];
   const fences: number[] = [];
@@ -57,36 +58,39 @@ test("a lock excludes other sessions and the session's own callers, with a growi
   assert.ok(held?.signal.reason instanceof OwnershipLost);
 });
 
-test("a wait that is aborted at any moment runs no work, leaves the queue, and does not block later callers", async () => {
-  const cluster = await LogicalCluster.start(1);
-  const [a, b] = [await open(cluster), await open(cluster)];
-  const reason = new Error("stop");
-  const outcomes = new Set<string>();
-  for (let ms = 0; ms < 24; ms++) {
-    const held = await cluster.run(a.session.acquire("job"));
-    const controller = new AbortController();
-    const { signal } = controller;
-    const work = (): void => assert.equal(signal.aborted, false);
-    const waits = [0, 1].map(() => track(b.session.lock("job", work, { signal })));
-    const patient = b.session.lock("job", () => {});
-    cluster.clock.after(6, () => void held.release());
-    await cluster.advance(ms);
-    controller.abort(reason);
-    await cluster.run(patient);
-    for (const { state, error } of waits) assert.ok(state === "resolved" || error === reason, `${ms} ms: ${error}`);
-    outcomes.add(waits[0]?.state ?? "");
-    await cluster.run(held.release());
-    assert.deepEqual(await keys(cluster, a.etcd, "job/"), [], `${ms} ms`);
-  }
-  assert.equal(outcomes.size, 2, "the aborts came both before and after the acquisition");
-  const held = await cluster.run(a.session.acquire("job", { timeoutMs: 100 }));
-  await assert.rejects(cluster.run(b.session.acquire("job", { timeoutMs: 500 })), {
-    code: StatusCode.DEADLINE_EXCEEDED,
-  });
-  assert.deepEqual([await keys(cluster, a.etcd, "job/"), held.signal.aborted], [[held.key], false]);
-});
+slowTest(
+  "a wait that is aborted at any moment runs no work, leaves the queue, and does not block later callers",
+  async () => {
+    const cluster = await LogicalCluster.start(1);
+    const [a, b] = [await open(cluster), await open(cluster)];
+    const reason = new Error("stop");
+    const outcomes = new Set<string>();
+    for (let ms = 0; ms < 24; ms++) {
+      const held = await cluster.run(a.session.acquire("job"));
+      const controller = new AbortController();
+      const { signal } = controller;
+      const work = (): void => assert.equal(signal.aborted, false);
+      const waits = [0, 1].map(() => track(b.session.lock("job", work, { signal })));
+      const patient = b.session.lock("job", () => {});
+      cluster.clock.after(6, () => void held.release());
+      await cluster.advance(ms);
+      controller.abort(reason);
+      await cluster.run(patient);
+      for (const { state, error } of waits) assert.ok(state === "resolved" || error === reason, `${ms} ms: ${error}`);
+      outcomes.add(waits[0]?.state ?? "");
+      await cluster.run(held.release());
+      assert.deepEqual(await keys(cluster, a.etcd, "job/"), [], `${ms} ms`);
+    }
+    assert.equal(outcomes.size, 2, "the aborts came both before and after the acquisition");
+    const held = await cluster.run(a.session.acquire("job", { timeoutMs: 100 }));
+    await assert.rejects(cluster.run(b.session.acquire("job", { timeoutMs: 500 })), {
+      code: StatusCode.DEADLINE_EXCEEDED,
+    });
+    assert.deepEqual([await keys(cluster, a.etcd, "job/"), held.signal.aborted], [[held.key], false]);
+  },
+);
 
-test("a holder that is cut off is told a tenth of the TTL before the lease can expire", async () => {
+slowTest("a holder that is cut off is told a tenth of the TTL before the lease can expire", async () => {
   for (const fault of ["client", "leader", "follower"] as const) {
     const cluster = await LogicalCluster.start();
     const host = cluster[fault === "follower" ? "follower" : "leader"];
@@ -111,54 +115,60 @@ test("a holder that is cut off is told a tenth of the TTL before the lease can e
   }
 });
 
-test("the first TTL counts from when the grant was sent, and a stalled process does not report success", async () => {
-  const cluster = await LogicalCluster.start(1);
-  const { etcd, network } = cluster.connect();
-  await cluster.run(etcd.get("k"));
-  network.hold(["n1"], ["responses"]);
-  const sentMs = cluster.clock.nowMs;
-  const opening = etcd.session({ ttl: 3 });
-  await cluster.advance(2000);
-  network.release();
-  network.hold(["n1"], ["requests"]);
-  await cluster.run(aborted((await cluster.run(opening)).signal));
-  assert.equal(cluster.clock.nowMs - sentMs, 2700);
+slowTest(
+  "the first TTL counts from when the grant was sent, and a stalled process does not report success",
+  async () => {
+    const cluster = await LogicalCluster.start(1);
+    const { etcd, network } = cluster.connect();
+    await cluster.run(etcd.get("k"));
+    network.hold(["n1"], ["responses"]);
+    const sentMs = cluster.clock.nowMs;
+    const opening = etcd.session({ ttl: 3 });
+    await cluster.advance(2000);
+    network.release();
+    network.hold(["n1"], ["requests"]);
+    await cluster.run(aborted((await cluster.run(opening)).signal));
+    assert.equal(cluster.clock.nowMs - sentMs, 2700);
 
-  const { session } = await open(cluster, 3);
-  const stall = (): void => {
-    cluster.clock.nowMs += 2800;
-  };
-  await assert.rejects(cluster.run(session.lock("job", stall)), { name: "LeaseLost", kind: "late" });
-});
+    const { session } = await open(cluster, 3);
+    const stall = (): void => {
+      cluster.clock.nowMs += 2800;
+    };
+    await assert.rejects(cluster.run(session.lock("job", stall)), { name: "LeaseLost", kind: "late" });
+  },
+);
 
-test("a holder learns at once that its key was deleted, and its guarded transactions no longer commit", async () => {
-  const cluster = await LogicalCluster.start(1);
-  const [{ session }, { etcd }] = [await open(cluster), await open(cluster)];
-  const lock = await cluster.run(session.acquire("job"));
-  const write = (value: string, guard: Lock): Promise<void> =>
-    cluster.run(
-      etcd.namespace("data/").transact((tx) => {
-        tx.guard(guard);
-        tx.put("k", value);
-      }),
-    );
-  await write("held", lock);
-  await cluster.advance(25_000);
-  await cluster.run(etcd.delete(lock.key));
-  assert.ok((await cluster.until(() => lock.signal.aborted, "the holder is told")) < 10);
-  const again = await cluster.run(session.acquire("job"));
-  assert.equal(again.key, lock.key);
-  await cluster.run(lock.release());
-  await assert.rejects(write("stale", lock), OwnershipLost);
-  assert.equal(await cluster.run(etcd.get("data/k")), "held");
-  await write("again", again);
+slowTest(
+  "a holder learns at once that its key was deleted, and its guarded transactions no longer commit",
+  async () => {
+    const cluster = await LogicalCluster.start(1);
+    const [{ session }, { etcd }] = [await open(cluster), await open(cluster)];
+    const lock = await cluster.run(session.acquire("job"));
+    const write = (value: string, guard: Lock): Promise<void> =>
+      cluster.run(
+        etcd.namespace("data/").transact((tx) => {
+          tx.guard(guard);
+          tx.put("k", value);
+        }),
+      );
+    await write("held", lock);
+    await cluster.advance(25_000);
+    await cluster.run(etcd.delete(lock.key));
+    assert.ok((await cluster.until(() => lock.signal.aborted, "the holder is told")) < 10);
+    const again = await cluster.run(session.acquire("job"));
+    assert.equal(again.key, lock.key);
+    await cluster.run(lock.release());
+    await assert.rejects(write("stale", lock), OwnershipLost);
+    assert.equal(await cluster.run(etcd.get("data/k")), "held");
+    await write("again", again);
 
-  await cluster.run(etcd.client.lease.revoke(session.lease));
-  await assert.rejects(cluster.run(session.acquire("other")), { name: "LeaseLost", kind: "gone" });
-  assert.ok(again.signal.aborted);
-});
+    await cluster.run(etcd.client.lease.revoke(session.lease));
+    await assert.rejects(cluster.run(session.acquire("other")), { name: "LeaseLost", kind: "gone" });
+    assert.ok(again.signal.aborted);
+  },
+);
 
-test("a request that arrives after the lock was released does not leave it held", async () => {
+slowTest("a request that arrives after the lock was released does not leave it held", async () => {
   const cluster = await LogicalCluster.start();
   const { session, etcd, network } = await open(cluster);
   await cluster.run(session.lock("job", () => {}));
@@ -181,7 +191,7 @@ test("a request that arrives after the lock was released does not leave it held"
   assert.equal(session.signal.aborted, false);
 });
 
-test("a release during an outage returns after a second, and takes effect when the outage ends", async () => {
+slowTest("a release during an outage returns after a second, and takes effect when the outage ends", async () => {
   const cluster = await LogicalCluster.start(1);
   const [a, b] = [await open(cluster), await open(cluster)];
   const first = await cluster.run(a.session.acquire("job"));
@@ -197,7 +207,7 @@ test("a release during an outage returns after a second, and takes effect when t
   assert.ok(first.fence < second.fence && second.fence < (await cluster.run(own)).fence);
 });
 
-test("candidates lead in order; observers see each leader, or only the latest if they are slow", async () => {
+slowTest("candidates lead in order; observers see each leader, or only the latest if they are slow", async () => {
   const cluster = await LogicalCluster.start(1);
   const [a, b] = [await open(cluster), await open(cluster)];
   const { etcd } = cluster.connect();

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import type { Interceptor } from "../../src/client/interceptor.ts";
 import { GrpcError, StatusCode } from "../../src/grpc/status.ts";
 import { KV } from "../../src/proto/gen/rpc.ts";
+import { slowTest } from "../support/effort.ts";
 import { LogicalCluster, type TestClient } from "./logical-cluster.ts";
 import { track } from "./logical-network.ts";
 
@@ -21,54 +22,57 @@ function spy(): { readonly sent: string[]; readonly interceptors: Interceptor[] 
 
 for (const fault of ["freeze", "isolate"] as const)
   for (const role of ["leader", "follower"] as const)
-    test(`${fault} the ${role}: calls, watches and leases recover within 5 s, and no write is doubled`, async () => {
-      const cluster = await LogicalCluster.start();
-      const victim = cluster[role];
-      const endpoints = cluster.startingWith(victim);
-      const [busy, idle, watching] = [0, 1, 2].map(() => cluster.connect({ endpoints }).etcd);
-      const keeping = cluster.connect({ endpoints: [...endpoints.slice(1), victim] }).etcd;
-      assert.ok(busy && idle && watching);
-      const seen: string[] = [];
-      const mirror = await cluster.run(cluster.connect({ endpoints }).etcd.mirror("k/"));
-      const watcher = watching.watch({ prefix: "k/" });
-      void (async () => {
-        for await (const { key } of watcher) seen.push(key);
-      })();
-      const session = await cluster.run(keeping.session({ ttl: 10 }));
-      await cluster.run(Promise.all([watcher.ready, idle.get("k/0"), busy.get("k/0")]));
+    slowTest(
+      `${fault} the ${role}: calls, watches and leases recover within 5 s, and no write is doubled`,
+      async () => {
+        const cluster = await LogicalCluster.start();
+        const victim = cluster[role];
+        const endpoints = cluster.startingWith(victim);
+        const [busy, idle, watching] = [0, 1, 2].map(() => cluster.connect({ endpoints }).etcd);
+        const keeping = cluster.connect({ endpoints: [...endpoints.slice(1), victim] }).etcd;
+        assert.ok(busy && idle && watching);
+        const seen: string[] = [];
+        const mirror = await cluster.run(cluster.connect({ endpoints }).etcd.mirror("k/"));
+        const watcher = watching.watch({ prefix: "k/" });
+        void (async () => {
+          for await (const { key } of watcher) seen.push(key);
+        })();
+        const session = await cluster.run(keeping.session({ ttl: 10 }));
+        await cluster.run(Promise.all([watcher.ready, idle.get("k/0"), busy.get("k/0")]));
 
-      cluster[fault](victim);
-      const fresh = cluster.connect({ endpoints });
-      if (fault === "freeze") fresh.network.hold([victim]);
-      const reads = [];
-      const writes = [];
-      for (let ms = 0; ms < RECOVERY_MS; ms += 100) {
-        reads.push(track(busy.get("k/0")));
-        writes.push(track(busy.put(`k/${ms}`, "v")));
+        cluster[fault](victim);
+        const fresh = cluster.connect({ endpoints });
+        if (fault === "freeze") fresh.network.hold([victim]);
+        const reads = [];
+        const writes = [];
+        for (let ms = 0; ms < RECOVERY_MS; ms += 100) {
+          reads.push(track(busy.get("k/0")));
+          writes.push(track(busy.put(`k/${ms}`, "v")));
+          await cluster.advance(100);
+        }
+        assert.deepEqual(new Set(reads.map(({ state }) => state)), new Set(["resolved"]), "no read fails or hangs");
+        assert.ok(seen.includes("k/4900") && mirror.has("k/4900"), "the watches have caught up");
+        const later = [busy, idle, fresh.etcd].flatMap((etcd, i) =>
+          [0, 1, 2].map((j) => etcd.put(`k/later${i}${j}`, "v")),
+        );
+        const all = track(Promise.all(later));
+        assert.ok((await cluster.until(() => all.state !== "pending", "the later writes")) <= 300);
+        assert.equal(all.state, "resolved");
+
+        await cluster.advance(10_000);
+        cluster.heal();
+        await cluster.advance(3000);
+        const entries = await cluster.run(busy.list("k/"));
+        assert.deepEqual(new Set(entries.map(({ version }) => version)), new Set([1]), "each write was applied once");
+        assert.ok(entries.length >= writes.filter(({ state }) => state === "resolved").length + later.length);
+        assert.deepEqual(seen.toSorted(), entries.map(({ key }) => key).toSorted());
+        assert.equal(session.signal.aborted, false);
         await cluster.advance(100);
-      }
-      assert.deepEqual(new Set(reads.map(({ state }) => state)), new Set(["resolved"]), "no read fails or hangs");
-      assert.ok(seen.includes("k/4900") && mirror.has("k/4900"), "the watches have caught up");
-      const later = [busy, idle, fresh.etcd].flatMap((etcd, i) =>
-        [0, 1, 2].map((j) => etcd.put(`k/later${i}${j}`, "v")),
-      );
-      const all = track(Promise.all(later));
-      assert.ok((await cluster.until(() => all.state !== "pending", "the later writes")) <= 300);
-      assert.equal(all.state, "resolved");
+        assert.deepEqual(new Set(busy.client.endpoints.map(({ state }) => state)), new Set(["healthy"]));
+      },
+    );
 
-      await cluster.advance(10_000);
-      cluster.heal();
-      await cluster.advance(3000);
-      const entries = await cluster.run(busy.list("k/"));
-      assert.deepEqual(new Set(entries.map(({ version }) => version)), new Set([1]), "each write was applied once");
-      assert.ok(entries.length >= writes.filter(({ state }) => state === "resolved").length + later.length);
-      assert.deepEqual(seen.toSorted(), entries.map(({ key }) => key).toSorted());
-      assert.equal(session.signal.aborted, false);
-      await cluster.advance(100);
-      assert.deepEqual(new Set(busy.client.endpoints.map(({ state }) => state)), new Set(["healthy"]));
-    });
-
-test("without health checks, the same faults stall a watch and fail calls", async () => {
+slowTest("without health checks, the same faults stall a watch and fail calls", async () => {
   const cluster = await LogicalCluster.start();
   const { etcd } = cluster.connect({ endpoints: cluster.startingWith(cluster.follower), healthChecks: false });
   const watcher = etcd.watch({ key: "k" });
@@ -80,7 +84,7 @@ test("without health checks, the same faults stall a watch and fail calls", asyn
   assert.equal(event.state, "pending");
 });
 
-test("without a quorum, serializable reads work, and a write waits unsent until there is a leader", async () => {
+slowTest("without a quorum, serializable reads work, and a write waits unsent until there is a leader", async () => {
   const cluster = await LogicalCluster.start();
   const { sent, interceptors } = spy();
   const { etcd } = cluster.connect({ interceptors });
@@ -108,7 +112,7 @@ test("without a quorum, serializable reads work, and a write waits unsent until 
 });
 
 for (const healthChecks of [true, false])
-  test(`a learner is skipped, and used once promoted (health checks: ${healthChecks})`, async () => {
+  slowTest(`a learner is skipped, and used once promoted (health checks: ${healthChecks})`, async () => {
     const cluster = await LogicalCluster.start();
     cluster.learners.add("n1");
     const { sent, interceptors } = spy();
@@ -130,7 +134,7 @@ for (const healthChecks of [true, false])
     assert.ok(sent.includes("Put@n1"));
   });
 
-test("a streamed range skips a learner and a frozen member, and ends at its timeout without a quorum", async () => {
+slowTest("a streamed range skips a learner and a frozen member, and ends at its timeout without a quorum", async () => {
   const cluster = await LogicalCluster.start();
   const endpoints = cluster.startingWith(cluster.follower);
   await cluster.run(cluster.connect().etcd.put("k", "v"));
@@ -180,7 +184,7 @@ test("a call waits for a connection until its timeout, and names each address an
   await assert.rejects(cluster.run(etcd.get("k", { timeoutMs: 100 })), { message: "deadline exceeded (n1)" });
 });
 
-test("probes are sent only on demand, and never by a pinned client, which fails fast", async () => {
+slowTest("probes are sent only on demand, and never by a pinned client, which fails fast", async () => {
   const cluster = await LogicalCluster.start();
   const probes = (): number => cluster.callsOf("MemberList");
   const pinned = cluster.connect({ endpoints: ["n1"], pinned: true });
@@ -210,7 +214,7 @@ test("probes are sent only on demand, and never by a pinned client, which fails 
   await cluster.run(etcd.watch({ key: "k" }).ready);
 });
 
-test("a connection that the network has dropped silently is replaced", async () => {
+slowTest("a connection that the network has dropped silently is replaced", async () => {
   const cluster = await LogicalCluster.start(1);
   const { etcd, network } = cluster.connect();
   const watcher = etcd.watch({ key: "k" });
@@ -221,7 +225,7 @@ test("a connection that the network has dropped silently is replaced", async () 
   assert.ok((await cluster.until(() => event.state === "resolved", "the event")) < 12_000);
 });
 
-test("a stall of the client's own process does not make it leave a healthy member", async () => {
+slowTest("a stall of the client's own process does not make it leave a healthy member", async () => {
   const cluster = await LogicalCluster.start(1);
   const { sent, interceptors } = spy();
   const { etcd } = cluster.connect({ endpoints: ["n1:1", "n1:2"], interceptors });
@@ -315,7 +319,7 @@ test("interceptors wrap each request in order, add metadata, and can refuse but 
   assert.equal(await version(), 4, "each of these was sent once, and reported as applied");
 });
 
-test("an interceptor's metadata reaches the server", async () => {
+slowTest("an interceptor's metadata reaches the server", async () => {
   const cluster = await LogicalCluster.start();
   const requireLeader: Interceptor = ({ metadata }, next) => metadata.set("hasleader", "true") && next();
   const { etcd } = cluster.connect({ endpoints: ["n1"], interceptors: [requireLeader], pinned: true });

@@ -8,12 +8,13 @@ import type { Transaction } from "../../src/client/app/transaction.ts";
 import { WatchError } from "../../src/client/errors.ts";
 import { op } from "../../src/client/txn.ts";
 import { StatusCode } from "../../src/grpc/status.ts";
+import { slowTest } from "../support/effort.ts";
 import { LogicalCluster } from "./logical-cluster.ts";
 import { track } from "./logical-network.ts";
 
 const increment = async (tx: Transaction): Promise<void> => tx.put("n", String(Number(await tx.get("n")) + 1));
 
-test("keys as strings and bytes, in namespaces, at revisions and with a TTL", async () => {
+slowTest("keys as strings and bytes, in namespaces, at revisions and with a TTL", async () => {
   const cluster = await LogicalCluster.start(1);
   const { etcd } = cluster.connect();
   const story = async (): Promise<void> => {
@@ -41,7 +42,7 @@ test("keys as strings and bytes, in namespaces, at revisions and with a TTL", as
   await cluster.run(story());
 });
 
-test("an invalid argument is a TypeError that names it, and nothing is sent", async () => {
+slowTest("an invalid argument is a TypeError that names it, and nothing is sent", async () => {
   const cluster = await LogicalCluster.start(1);
   const { etcd, network } = cluster.connect();
   const wrong = (value: unknown): never => value as never;
@@ -65,7 +66,7 @@ test("an invalid argument is a TypeError that names it, and nothing is sent", as
   assert.deepEqual(network.connected, []);
 });
 
-test("a long list is read in pages at one revision, and starts again after a compaction", async () => {
+slowTest("a long list is read in pages at one revision, and starts again after a compaction", async () => {
   const cluster = await LogicalCluster.start(1);
   const writer = cluster.connect().etcd;
   const keys = Array.from({ length: 100 }, (_, i) => `k/${String(i).padStart(2, "0")}`);
@@ -94,7 +95,7 @@ test("a long list is read in pages at one revision, and starts again after a com
   assert.equal((await cluster.run(etcd.list("k/", { limit: 40 }))).length, 40);
 });
 
-test("an abort rejects with its reason, unless the write was sent: then its outcome is unknown", async () => {
+slowTest("an abort rejects with its reason, unless the write was sent: then its outcome is unknown", async () => {
   const cluster = await LogicalCluster.start(1);
   const { etcd, network } = cluster.connect();
   const reason = new Error("stop");
@@ -127,7 +128,7 @@ test("an abort rejects with its reason, unless the write was sent: then its outc
   });
 });
 
-test("a watch reports changes within its namespace, and ends quietly on abort, break and close", async () => {
+slowTest("a watch reports changes within its namespace, and ends quietly on abort, break and close", async () => {
   const cluster = await LogicalCluster.start(1);
   const { etcd } = cluster.connect();
   const app = etcd.namespace("app/");
@@ -161,7 +162,7 @@ test("a watch reports changes within its namespace, and ends quietly on abort, b
   await assert.rejects(late, (error) => error instanceof WatchError && error.compactRevision === revision + 2);
 });
 
-test("a slow loop's watch is suspended, holds up no other, and loses nothing unless it is compacted", async () => {
+slowTest("a slow loop's watch is suspended, holds up no other, and loses nothing unless it is compacted", async () => {
   const cluster = await LogicalCluster.start(1);
   const { etcd } = cluster.connect();
   const [slow, overtaken, quick] = [0, 1, 2].map(() => etcd.bytes.watch({ key: "k" }));
@@ -183,7 +184,7 @@ test("a slow loop's watch is suspended, holds up no other, and loses nothing unl
   assert.deepEqual(buffered, revisions.slice(0, 4), "4 MiB were kept, and come before the error");
 });
 
-test("a mirror applies whole revisions, and catches up past a compaction with the net changes", async () => {
+slowTest("a mirror applies whole revisions, and catches up past a compaction with the net changes", async () => {
   const cluster = await LogicalCluster.start(1);
   const writer = cluster.connect().etcd;
   const { etcd, network } = cluster.connect();
@@ -238,7 +239,7 @@ test("a mirror applies whole revisions, and catches up past a compaction with th
   assert.deepEqual([mirror.signal.aborted, mirror.has("c/late"), mirror.size], [true, false, 4]);
 });
 
-test("concurrent transactions lose no update, and each sees one snapshot and its own writes", async () => {
+slowTest("concurrent transactions lose no update, and each sees one snapshot and its own writes", async () => {
   const cluster = await LogicalCluster.start();
   const clients = [0, 1, 2].map(() => cluster.connect().etcd);
   const [etcd, other] = clients;
@@ -288,7 +289,7 @@ test("a transaction runs again after a compaction, writes nothing if it throws, 
   assert.equal(await cluster.run(etcd.get("n")), null);
 });
 
-test("a commit whose response is lost is reported as unknown, and the transaction does not run again", async () => {
+slowTest("a commit whose response is lost is reported as unknown, and the transaction does not run again", async () => {
   const cluster = await LogicalCluster.start();
   for (const [i, ending] of ["timeout", "reset"].entries()) {
     const { etcd, network } = cluster.connect();

@@ -6,7 +6,7 @@ import { deepEqual, equal, match } from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { test } from "node:test";
-import { faultline } from "../../support/faultline.ts";
+import { faultlineInProcess } from "../../support/in-process.ts";
 
 const FOLDER = "test/harness/checks/false-positives";
 const DECIDED = [
@@ -36,13 +36,13 @@ test("every history in the folder has an expected result", () => {
 
 for (const name of DECIDED)
   test(`${name} passes`, async () => {
-    const { code, stdout, stderr } = await faultline("check", join(FOLDER, `${name}.jsonl`));
+    const { code, stdout, stderr } = await faultlineInProcess("check", join(FOLDER, `${name}.jsonl`));
     equal(code, 0, stdout + stderr);
   });
 
 for (const name of UNDECIDED)
   test(`${name} is inconclusive, and the result says why`, async () => {
-    const { code, stdout, stderr } = await faultline("check", join(FOLDER, `${name}.jsonl`));
+    const { code, stdout, stderr } = await faultlineInProcess("check", join(FOLDER, `${name}.jsonl`));
     equal(code, 3, stdout + stderr);
     const why =
       name === "other-clients-older-key"
