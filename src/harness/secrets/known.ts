@@ -11,8 +11,9 @@ import type { Cell } from "../model/capacity.ts";
 import type { Plan } from "../model/plan.ts";
 import type { WithheldPart } from "./allow-list.ts";
 import { REDACTED, secretsIn } from "./find.ts";
+import { Matcher } from "./matcher.ts";
 import { Redactor } from "./redactor.ts";
-import { DISTINCT_MIN_LENGTH, spansOf } from "./spans.ts";
+import { DISTINCT_MIN_LENGTH } from "./spans.ts";
 import { StoredValues } from "./stored-values.ts";
 import { isFileIn, screenedValuesIn, screenedValuesOfSetting } from "./supplied.ts";
 import { piecesOf } from "./withheld.ts";
@@ -127,7 +128,9 @@ export function withholdStoredValues(plan: Plan, records: readonly AppRecord[], 
     if (!texts.includes(collapsed(before + value.slice(0, QUOTED_MIN_LENGTH)))) continue;
     const whole = collapsed(value);
     // Many values may start alike, so only what a finding really has of one is kept: all of it, or its start.
-    const quoted = texts.includes(whole) ? [value] : spansOf(whole, texts).map((span) => texts.slice(...span));
+    const quoted = texts.includes(whole)
+      ? [value]
+      : new Matcher([whole]).spansIn(texts).map((span) => texts.slice(...span));
     for (const part of quoted) {
       if (stored.isDistinctive(part)) known.withheld.addDistinctive(part);
       // A word that is a whole line has no context of its own, so it takes the one in which findings quote a line.

@@ -3,7 +3,8 @@
 import { getOrAdd } from "../../base/get-or-add.ts";
 import { withFields, withItems } from "../model/copy-on-write.ts";
 import { assignmentsIn, credentialsIn, isCode, namedWord, PRIVATE_KEY, REDACTED, secretOf } from "./find.ts";
-import { type Span, spansOf, spellingsOf, WORD_MIN_LENGTH, withoutSpans } from "./spans.ts";
+import { Matcher } from "./matcher.ts";
+import { type Span, spellingsOf, WORD_MIN_LENGTH, withoutSpans } from "./spans.ts";
 import { WithheldValues } from "./withheld.ts";
 
 const SECRETS_MAX = 100_000;
@@ -23,7 +24,7 @@ const CERTAIN_NAME = /^--|(^|\.)[A-Z][A-Z\d_]*$/;
 export class Redactor {
   readonly withheld: WithheldValues = new WithheldValues();
   readonly #secrets = new Set<string>();
-  readonly #spellings = new Set<string>();
+  readonly #spellings = new Matcher();
 
   /** Throws `RangeError` beyond `SECRETS_MAX`, because to forget a secret would be to publish it. */
   add(secret: string): void {
@@ -108,7 +109,7 @@ export class Redactor {
   }
 
   #knownSpans(text: string, isIdentifier: boolean): Span[] {
-    return [...this.#spellings].flatMap((secret) => (isIdentifier && isPlainWord(secret) ? [] : spansOf(secret, text)));
+    return this.#spellings.spansIn(text).filter((span) => !isIdentifier || !isPlainWord(text.slice(...span)));
   }
 }
 

@@ -1,4 +1,4 @@
-/** Finds a secret in a text, also where it is escaped, encoded or cut short. */
+/** The forms that a secret takes in a text, and the replacing of those parts of the text. */
 
 import { escapeHtml } from "../../base/escape-html.ts";
 import { siteOf } from "../model/failure.ts";
@@ -8,12 +8,8 @@ import { REDACTED } from "./find.ts";
 export const WORD_MIN_LENGTH = 4;
 /** A shorter secret, such as "root", is replaced only as a whole word. */
 export const DISTINCT_MIN_LENGTH = 8;
-/** A text of this length may have been cut off without an ellipsis. */
-const CUT_TEXT_MIN_LENGTH = 200;
 /** Fewer letters, such as the "https" that a crash's site leaves of a URL, give nothing of a secret away. */
 const REMNANT_MIN_LENGTH = 6;
-/** Matches a text that ends on a user's name. The name is public, even if the password begins with it. */
-const FINAL_USER_NAME = /\buser(name)?[ =][\w.@-]+$/;
 
 export type Span = readonly [start: number, end: number];
 
@@ -57,30 +53,6 @@ function hexOf(character: string): string {
 function remnantInSite(secret: string): readonly string[] {
   const site = siteOf(secret);
   return site.replace(/PATH|\bN\b|\W/g, "").length >= REMNANT_MIN_LENGTH ? [site] : [];
-}
-
-/** Where the text has the secret, or what a limit on its length has left of the secret. */
-export function spansOf(secret: string, text: string): readonly Span[] {
-  const spans: Span[] = [];
-  const isDistinct = secret.length >= DISTINCT_MIN_LENGTH;
-  const mayBeCut = text.length >= CUT_TEXT_MIN_LENGTH;
-  const head = secret.slice(0, WORD_MIN_LENGTH);
-  for (let start = text.indexOf(head); start >= 0; start = text.indexOf(head, start + 1)) {
-    let end = start + head.length;
-    while (end < text.length && text[end] === secret[end - start]) end++;
-    const isWhole = end - start === secret.length;
-    const isAtLimit = mayBeCut && end === text.length && !isInFinalUserName(text, start);
-    const isCut = text[end] === "…" || text.startsWith("..", end) || isAtLimit;
-    if ((isWhole || isCut) && (isDistinct || isWholeWord(text, start, end))) spans.push([start, end]);
-  }
-  const tailStart = mayBeCut ? secret.indexOf(text.slice(0, DISTINCT_MIN_LENGTH)) : -1;
-  if (tailStart > 0 && text.startsWith(secret.slice(tailStart))) spans.push([0, secret.length - tailStart]);
-  return spans;
-}
-
-function isInFinalUserName(text: string, start: number): boolean {
-  const match = FINAL_USER_NAME.exec(text);
-  return match !== null && match.index < start;
 }
 
 /** A part of "app.test.js" or of "0.1234" is not a whole word, but the value in "-pVALUE" is. */

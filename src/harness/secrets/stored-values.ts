@@ -2,10 +2,10 @@
 import type { App } from "../apps/model/app.ts";
 import { type AppRecord, recordsOfKind, type ViewDifference } from "../apps/model/checks.ts";
 import { clip } from "../model/format.ts";
-import { DISTINCT_MIN_LENGTH, isWholeWord, type Span, spansOf } from "./spans.ts";
+import { Matcher } from "./matcher.ts";
+import { DISTINCT_MIN_LENGTH, isWholeWord, type Span } from "./spans.ts";
 import { isOrdinary, isPhrase, piecesOf, type Quotation } from "./withheld.ts";
 
-const HEAD_LENGTH = 5;
 /** A value is found by its start, because the records cut long values and lines at different places. */
 const START_MAX_LENGTH = 24;
 /** How much of a line on either side of a value identifies that line in a finding. */
@@ -25,7 +25,7 @@ export class StoredValues {
   readonly #isPublic: (text: string) => boolean;
   /** Whether the end of a value is unknown, so that any word of the output could come from it. */
   readonly #hasCutValue: boolean;
-  readonly #heads = new Set<string>();
+  readonly #starts = new Matcher();
   readonly #byStart = new Map<string, string>();
 
   /** `otherSpansIn` finds what else to replace in an application's output. `published` is the plan as it is shared. */
@@ -49,13 +49,14 @@ export class StoredValues {
       names.has(text) ||
       // Revisions, tokens and times would match a stored counter by chance.
       /^\d{1,5}$/.test(text) ||
-      (published.includes(text) && spansOf(text, published).some((span) => isWholeWord(published, ...span)));
+      (published.includes(text) &&
+        new Matcher([text]).wholeSpansIn(published).some((span) => isWholeWord(published, ...span)));
     this.#hasCutValue = changes.some(({ value }) => value?.endsWith("…") && !this.#isWrittenByRun(value));
     for (const value of values) {
       if (value === null || needed.has(value) || this.#isWrittenByRun(value)) continue;
       for (const piece of piecesOf(value.replace(CUT_END, ""))) {
         if (this.#isPublic(piece)) continue;
-        this.#heads.add(piece.slice(0, HEAD_LENGTH));
+        this.#starts.add(piece.slice(0, START_MAX_LENGTH));
         this.#byStart.set(piece.slice(0, START_MAX_LENGTH), piece);
       }
     }
@@ -83,7 +84,7 @@ export class StoredValues {
   /** Whether a part of a value may be replaced in every text, because no sentence and no plan has it by chance. */
   isDistinctive(part: string): boolean {
     // A word that only might come from a cut value could as well be a message in the application's source.
-    if (this.#hasCutValue && this.#endOfValueAt(part, 0) === null) return false;
+    if (this.#hasCutValue && !this.#valueSpansIn(part).some(([start]) => start === 0)) return false;
     return part.length >= DISTINCT_MIN_LENGTH && !this.#isPublic(part) && !isPhrase(part);
   }
 
@@ -114,27 +115,25 @@ export class StoredValues {
     for (const { index, 0: word } of this.#hasCutValue ? text.matchAll(LONG_WORD) : [])
       if (!QUANTITY.test(word) && !isPhrase(word) && !word.split("/").every(isOrdinary) && !this.#isPublic(word))
         spans.push([index, index + word.length]);
-    if (this.#heads.size === 0) return spans;
-    for (let start = 0; start + HEAD_LENGTH <= text.length; start++) {
-      const end = this.#heads.has(text.slice(start, start + HEAD_LENGTH)) ? this.#endOfValueAt(text, start) : null;
-      if (end === null) continue;
-      spans.push([start, end]);
-      start = end - 1;
-    }
-    return spans;
+    return [...spans, ...this.#valueSpansIn(text)];
   }
 
-  #endOfValueAt(text: string, start: number): number | null {
-    for (let length = START_MAX_LENGTH; length >= HEAD_LENGTH; length--) {
-      const value = this.#byStart.get(text.slice(start, start + length));
-      if (value === undefined) continue;
-      let end = start;
+  /** Where the text has stored values. Of those that overlap, the first and longest stands for the others. */
+  #valueSpansIn(text: string): readonly Span[] {
+    const spans: Span[] = [];
+    for (const [start, known] of this.#starts.spansIn(text).sort((a, b) => a[0] - b[0] || b[1] - a[1])) {
+      if (start < (spans.at(-1)?.[1] ?? 0)) continue;
+      const value = this.#byStart.get(text.slice(start, known));
+      if (value === undefined) {
+        if (text[known] === "…") spans.push([start, known]);
+        continue;
+      }
+      let end = known;
       while (end < text.length && text[end] === value[end - start]) end++;
       // Another value may have the same start, and the record of a long one lacks its end.
-      if (value.length >= START_MAX_LENGTH) return end + text.slice(end).search(/[\s"']|$/);
-      if (value.length >= DISTINCT_MIN_LENGTH || isWholeWord(text, start, end)) return end;
+      spans.push([start, value.length < START_MAX_LENGTH ? end : end + text.slice(end).search(/[\s"']|$/)]);
     }
-    return text.endsWith("…") && text.length - start <= START_MAX_LENGTH ? text.length - 1 : null;
+    return spans;
   }
 }
 

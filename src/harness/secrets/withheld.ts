@@ -10,7 +10,8 @@
 import { existsSync } from "node:fs";
 import { isAbsolute } from "node:path";
 import { REDACTED } from "./find.ts";
-import { DISTINCT_MIN_LENGTH, isWholeWord, type Span, spansOf, spellingsOf, withoutSpans } from "./spans.ts";
+import { Matcher } from "./matcher.ts";
+import { DISTINCT_MIN_LENGTH, isWholeWord, type Span, spellingsOf, withoutSpans } from "./spans.ts";
 import { type ScreenedValue, screenedValuesOfSetting } from "./supplied.ts";
 
 const ENTRIES_MAX = 100_000;
@@ -89,9 +90,11 @@ function constantsOf(program: string): readonly string[] {
 export class WithheldValues {
   /** What is published of each screened value. */
   readonly #shown = new Map<string, string>();
-  readonly #spellings = new Set<string>();
-  readonly #longWords = new Set<string>();
-  readonly #quotations = new Map<string, Quotation>();
+  readonly #spellings = new Matcher();
+  readonly #longWords = new Matcher();
+  /** The values with the texts around them, and where in each of those a value is. */
+  readonly #quotations = new Matcher();
+  readonly #placesInQuotations = new Map<string, readonly Span[]>();
 
   /** `published` has the names that reports show anyway. Throws `RangeError` beyond `ENTRIES_MAX`. */
   add({ value, name, path, withheld }: ScreenedValue, published = ""): void {
@@ -134,9 +137,14 @@ export class WithheldValues {
   }
 
   /** Throws `RangeError` beyond `ENTRIES_MAX`. */
-  addQuotation(quotation: Quotation): void {
+  addQuotation({ before, value, after }: Quotation): void {
     this.#requireRoom();
-    if (quotation.value !== "") this.#quotations.set(JSON.stringify(quotation), quotation);
+    if (value === "") return;
+    const whole = before + value + after;
+    const [start, end] = [before.length, before.length + value.length];
+    const others = this.#placesInQuotations.get(whole)?.filter((place) => place[0] !== start || place[1] !== end);
+    this.#placesInQuotations.set(whole, [...(others ?? []), [start, end]]);
+    this.#quotations.add(whole);
   }
 
   /** Whether the value of `--set PATH=TEXT`, or of `--vary` if `isList`, has nothing to withhold. */
@@ -162,13 +170,9 @@ export class WithheldValues {
 
   spansIn(text: string, isIdentifier: boolean): readonly Span[] {
     const spans = isIdentifier && OWN_IDENTIFIER.test(text) ? [] : this.distinctiveSpansIn(text);
-    for (const { before, value, after } of this.#quotations.values()) {
-      const whole = before + value + after;
-      for (let at = text.indexOf(whole); at >= 0; at = text.indexOf(whole, at + 1)) {
-        const [start, end] = [at + before.length, at + before.length + value.length];
-        if (after !== "" || !/\w/.test(text[end] ?? "")) spans.push([start, end]);
-      }
-    }
+    for (const [at, until] of this.#quotations.wholeSpansIn(text))
+      for (const [start, end] of this.#placesInQuotations.get(text.slice(at, until)) as readonly Span[])
+        if (at + end < until || !/\w/.test(text[until] ?? "")) spans.push([at + start, at + end]);
     if (!text.includes("apps")) return spans;
     // A stored command line may have a setting that its plan no longer shows, so these need not be known.
     for (const match of text.matchAll(SETTING)) {
@@ -181,12 +185,12 @@ export class WithheldValues {
   }
 
   distinctiveSpansIn(text: string): Span[] {
-    return [...this.#spellings].flatMap((spelling) => spansOf(spelling, text));
+    return this.#spellings.spansIn(text);
   }
 
   /** Where a text that an application printed has a withheld word, which stays in all other texts. */
   wordSpansIn(text: string): readonly Span[] {
-    return [...this.#longWords].flatMap((word) => spansOf(word, text)).filter((span) => isWholeWord(text, ...span));
+    return this.#longWords.spansIn(text).filter((span) => isWholeWord(text, ...span));
   }
 
   /** To forget a value would be to publish it. */
