@@ -4,6 +4,7 @@
  */
 
 import { readFileSync, writeFileSync } from "node:fs";
+import { INHERITED_VARIABLES } from "../../src/harness/apps/model/environment.ts";
 import type { FaultKind } from "../../src/harness/faults/fault.ts";
 import { NEMESIS } from "../../src/harness/faults/kinds/nemesis.ts";
 import { FAILPOINTS, type FailpointTrigger } from "../../src/harness/faults/members/failpoints.ts";
@@ -140,6 +141,14 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = 
     topology: () => keyTable(under(plan, "topology")),
     load: () => kindSections(BUILT_IN.workloads, plan),
     apps: () => keyTable(under(plan, "apps"), { leads: "#locks-and-leaderships", view: "#views" }),
+    inherited: () =>
+      markdownTable(
+        ["for", "variables"],
+        Object.entries(INHERITED_VARIABLES).map(([purpose, names]) => [
+          purpose,
+          `\`${names.replaceAll(" ", "`, `")}\``,
+        ]),
+      ),
     leads: () => keyTable(under(plan, "apps", "leads")),
     view: () => keyTable(under(plan, "apps", "view")),
   },

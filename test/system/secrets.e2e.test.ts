@@ -40,9 +40,11 @@ const SHARED_FILE =
   /\.(html|xml|md|csv|svg)$|^(history|night)\.jsonl$|^(vary|comparison|findings|hunt)\.json$|^pack\.yaml$/;
 
 const APP = `
-const values = [...Object.values(process.env), ...process.argv].flatMap((text) => text.match(/Zq[9]x[^@]*/) ?? []);
+import { readFileSync } from "node:fs";
+const config = JSON.parse(readFileSync("service.json", "utf8"));
+const values = [config.hmac, ...Object.values(process.env), ...process.argv].flatMap((text) => text.match(/Zq[9]x[^@]*/) ?? []);
 for (const value of values) console.log(value, JSON.stringify(value));
-console.log("ordinary output", process.env.BY_NAME);
+console.log("ordinary output", process.env.BY_NAME, config.hmac, process.env.SIGNER);
 process.exitCode = 7;
 `;
 const COMMAND = [
@@ -70,7 +72,8 @@ const PLAN = {
 const FILES = {
   "app.mjs": APP,
   "app.conf": `size: 3\npassword: some;thing ${MARK}config\n`,
-  ".env": `FILE_PASSWORD=${MARK}dotenv\n`,
+  ".env": `FILE_PASSWORD=${MARK}dotenv\nSIGNER="${MARK}unnamed"\n`,
+  "service.json": JSON.stringify({ hmac: `${MARK}json"<` }),
   "client.pem": ["-----BEGIN PRIVATE", `KEY-----\n${MARK}key\n-----END PRIVATE`, "KEY-----\n"].join(" "),
   "suite.yaml": JSON.stringify({
     name: "leaky",
@@ -123,8 +126,9 @@ before(() => {
 });
 
 test("the run folder keeps the evidence and the plan, and no passed value that nothing printed", () => {
-  for (const place of ["plan", "set", "inherited", "{name}", "url", "joined", "apart", "dotenv"])
+  for (const place of ["plan", "set", "{name}", "url", "joined", "apart", "dotenv", "unnamed", "json"])
     assert.ok(read(join(run, "apps.jsonl.gz")).includes(MARK + place), place);
+  assert.ok(!read(join(run, "apps.jsonl.gz")).includes(`${MARK}inherited`));
   assert.deepEqual(JSON.parse(read(join(run, "plan.json"))).apps[0].command, COMMAND);
   for (const path of filesIn(run, /\.(jsonl?|yaml|gz|log)$/))
     assert.ok(!read(path).includes(VARIABLES.UNPRINTED), path);
@@ -137,6 +141,17 @@ test("the failed run leaves a redacted pack", () => {
 test("the data that the failed run keeps is sparse", () => {
   const files = filesIn(join(run, "data"), /./).map((path) => statSync(path));
   assert.ok(files.some(({ size, blocks }) => size >= 2 ** 20 && blocks * 512 < size / 2));
+});
+
+test("each output of the run names `publicSettings` once, and the advice names `passEnv`", () => {
+  for (const path of [
+    join(workspace.folder, "junit.xml"),
+    join(workspace.folder, "result.md"),
+    join(run, "report.html"),
+  ])
+    assert.equal(read(path).match(/publicSettings/g)?.length, 1, path);
+  assert.equal(searched(["check", run, "--json"], 2).match(/publicSettings/g)?.length, 1);
+  assert.deepEqual(searched(["check", run], 2).match(/passEnv|publicSettings/g), ["passEnv", "publicSettings"]);
 });
 
 test("later commands redact what they have no variable for, and keep the rest readable", () => {

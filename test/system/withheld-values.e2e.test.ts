@@ -102,6 +102,44 @@ test("a pack asks for what it withholds, and reproduces the failure once that is
   assert.match(shared(repeated, "report.html"), /INFO using _REDACTED_/);
 });
 
+test("a pack embeds a configuration whole, whose values its evidence shows only if they are public", (t) => {
+  const app = { name: "app", command: ["sh", "app.sh", "app.toml"], restart: "never", finishWithin: "60s" };
+  const workspace = workspaceOf(t, { apps: [{ ...app, env: { REGION: "us-east-1" } }] });
+  const files = {
+    "app.sh": 'echo "$REGION" $(cat "$1" .env); exit 7\n',
+    "app.toml": 'cell = "Cell-B7"\ncity = "Frankfurt"\n',
+    ".env": "SIGNER=Zq9xdotenv\n",
+  };
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(workspace.folder, name), text);
+  const values = /us-east-1|Cell-B7|Frankfurt/g;
+  assert.doesNotMatch(faultline(workspace, ["run", workspace.plan, "--trust"], 2), values);
+  const [run = ""] = workspace.runs();
+  faultline(workspace, ["pack", run, "--trust", "--out", "bug.yaml"], 0);
+  const pack = parse(shared(workspace.folder, "bug.yaml"));
+  assert.deepEqual(Object.values(pack["x-files"]), [files["app.sh"], files["app.toml"]]);
+  for (const text of [JSON.stringify(pack["x-evidence"]), shared(run, "report.html")])
+    assert.doesNotMatch(text, values);
+
+  const printed = faultline(workspace, ["run", workspace.plan, "--trust", "--set", "apps.app.publicSettings=true"], 2);
+  assert.deepEqual(printed.match(values), ["us-east-1", "Cell-B7", "Frankfurt"]);
+  const shown = workspace.runs().at(-1) ?? "";
+  rmSync(join(workspace.folder, ".env"));
+  faultline(workspace, ["report", shown], 0);
+  assert.match(shared(shown, "report.html"), /us-east-1 cell = .*Cell-B7.*SIGNER=_REDACTED_/);
+  assert.deepEqual(parse(shared(shown, "pack.yaml")).apps[0].env, { REGION: "us-east-1" });
+});
+
+test("an application that does not start keeps the file that it has written out of the error", (t) => {
+  const prepare = ["sh", "-c", 'echo "a: $(echo Zq9)xrendered" | tee "$0"; exit 1', "{data}/app.yaml"];
+  const workspace = workspaceOf(t, { apps: [{ name: "app", command: ["true"], prepare }] });
+  const printed = faultline(workspace, ["run", workspace.plan, "--trust"], 69);
+  assert.deepEqual(printed.match(/a: _REDACTED_|passEnv|publicSettings/g), [
+    "a: _REDACTED_",
+    "passEnv",
+    "publicSettings",
+  ]);
+});
+
 test("a stored value appears only in a finding that needs it", (t) => {
   const view = { put: "^put (?<key>\\S+) (?<value>.*)", within: "1s" };
   const appOf = (name: string): object => ({

@@ -11,6 +11,7 @@ import { nextStepsOf } from "../../harness/report/document/head.ts";
 import type { NextStep, ResultDocument, ResultSection } from "../../harness/report/document/result.ts";
 import { checkCaveats } from "../../harness/report/run/caveats.ts";
 import {
+  appSteps,
   checkText,
   fixSteps,
   followingOptions,
@@ -39,7 +40,7 @@ export function verdictDocument(verdict: Verdict, context: VerdictContext): Resu
     ...head,
     name: verdict.run,
     proof: verdict.outcome.status === "PASS" ? [...context.ifPassed, ...metLines(verdict)] : [...head.proof, ...bugs],
-    next: [...fixSteps(verdict), ...stepsOf(verdict, context)],
+    next: [...fixSteps(verdict), ...stepsOf(verdict, context), ...appSteps(verdict)],
     caveats: checkCaveats(verdict),
     json: verdict,
     sections: limitSections(verdict),

@@ -20,6 +20,7 @@ import { junitOf } from "../../harness/report/ci/junit.ts";
 import { bencherJson, perfdashJson } from "../../harness/report/ci/trackers.ts";
 import { resultMarkdown } from "../../harness/report/document/markdown.ts";
 import { type ResultDocument, withShortTargets } from "../../harness/report/document/result.ts";
+import { withPublicSettingsAdvice } from "../../harness/report/document/withheld.ts";
 import { failuresBefore } from "../../harness/run/write-error.ts";
 import { redact } from "../../harness/secrets/known.ts";
 import { type CommandError, cannotWrite } from "./exit.ts";
@@ -137,7 +138,7 @@ export function outputOptionsIn(argv: readonly string[]): OutputOptions {
  * turns a pass into exit code 69, but never hides a failure.
  */
 export async function publishResult(document: ResultDocument, options: OutputOptions): Promise<number> {
-  const result = redact(document);
+  const result = withPublicSettingsAdvice(redact(document));
   const errors = writeFiles(result, options).map(({ message }) => message);
   const outcome = (): Outcome => withEvidence(result.outcome, errors.map(outputError));
   try {

@@ -4,7 +4,7 @@ import { parseDocument } from "yaml";
 import type { App } from "../apps/model/app.ts";
 import type { Plan } from "../model/plan.ts";
 import { REDACTED, secretOf, secretsIn } from "../secrets/find.ts";
-import { redact, withholdRefused, withholdSetting } from "../secrets/known.ts";
+import { redact, redactInput, withholdRefused, withholdSetting } from "../secrets/known.ts";
 import { isOrdinary } from "../secrets/withheld.ts";
 import { PlanError } from "./error.ts";
 import { splitSetting } from "./settings.ts";
@@ -52,7 +52,7 @@ export function withholdInError({ message }: Error, written: unknown, texts: rea
 export function sharedPlan(text: string): { readonly text: string; readonly supply: readonly string[] } {
   const document = parseDocument(text);
   const original: Plan = document.toJS();
-  const redacted = redact(original);
+  const redacted = redactInput(original);
   const apps = appsOf(redacted)?.map((app, i) => {
     const { env = {}, passEnv = [] } = app;
     const stays = (name: string, value = ""): boolean =>

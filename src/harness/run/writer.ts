@@ -79,7 +79,8 @@ export class RunWriter {
     try {
       // Defer write errors until the verdict, which is computed from memory, can be reported with them.
       const writeErrors = [...finished.writeErrors];
-      this.noteSecretsIn([load.appRecords, load.driver.recorder.lists().custom, events, samples]);
+      this.#quotedSecrets.addAppRecords(folder, load.appRecords);
+      this.noteSecretsIn([load.driver.recorder.lists().custom, events, samples]);
       try {
         writeEvents(folder, events);
         if (account !== undefined) writeAccount(folder, account);

@@ -1,5 +1,5 @@
 /** The files that an application's commands name, and which of them hold secrets. */
-import { type Dirent, existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { type Dirent, existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { parseEnv } from "node:util";
 import { type App, commandsOf } from "../apps/model/app.ts";
@@ -10,7 +10,9 @@ const ENV_FILE = /^\.env(rc$|$|[._-])|\.env$/i;
 const ENV_FILE_OPTION = /env[-_]?file|dotenv/i;
 const ENV_FILE_MAX_BYTES = 2 ** 20;
 /** A larger file is data rather than configuration. */
-const CONFIGURATION_MAX_BYTES = 128 * 1024;
+export const CONFIGURATION_MAX_BYTES: number = 128 * 1024;
+const KEY_FILE = /\.(key|ppk|jwk)$/i;
+const CREDENTIALS_FILE = /^\.(netrc|npmrc|pgpass)$|^kubeconfig$/;
 /** The most files and folders that one entry of `files` is searched through. */
 export const LISTED_MAX = 1000;
 /** What tools create, and the recipient's tools would create again. */
@@ -73,6 +75,19 @@ function isSource(entry: Dirent): boolean {
 
 export function isEnvFile(path: string, option: string): boolean {
   return ENV_FILE.test(basename(path)) || ENV_FILE_OPTION.test(option);
+}
+
+/**
+ * Why the name of an existing file, that of a link's target or of one of its `folders`, or the `option` that names it
+ * rules out sharing it, or null.
+ */
+export function whyPrivate(path: string, option: string, folders: readonly string[]): string | null {
+  if (PROGRAM.test(realpathSync(path))) return null;
+  const names = [path, realpathSync(path)].map((each) => basename(each));
+  if (names.some((name) => isEnvFile(name, option))) return "is a .env file";
+  if (names.some((name) => KEY_FILE.test(name))) return "holds a private key";
+  const isCredentials = (name: string): boolean => CREDENTIALS_FILE.test(name) || name.split(".").some(mentionsSecret);
+  return [option, ...names, ...folders].some(isCredentials) ? "holds credentials" : null;
 }
 
 /** The secrets in the application's .env and in the files that it names. Call it only with the user's consent. */

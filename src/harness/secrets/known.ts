@@ -5,18 +5,21 @@
  */
 import { existsSync } from "node:fs";
 import { isAbsolute } from "node:path";
-import { instanceNames } from "../apps/model/app.ts";
+import { type App, instanceNames } from "../apps/model/app.ts";
 import type { AppRecord } from "../apps/model/checks.ts";
+import { inheritedBy } from "../apps/model/environment.ts";
 import type { Cell } from "../model/capacity.ts";
 import type { Plan } from "../model/plan.ts";
 import type { WithheldPart } from "./allow-list.ts";
+import { FileValues, type PrintedValue } from "./file-values.ts";
 import { REDACTED, secretsIn } from "./find.ts";
 import { Matcher } from "./matcher.ts";
 import { Redactor } from "./redactor.ts";
-import { DISTINCT_MIN_LENGTH } from "./spans.ts";
+import { settingsInFilesOf } from "./setting-files.ts";
+import { DISTINCT_MIN_LENGTH, type Span } from "./spans.ts";
 import { StoredValues } from "./stored-values.ts";
 import { isFileIn, screenedValuesIn, screenedValuesOfSetting } from "./supplied.ts";
-import { piecesOf } from "./withheld.ts";
+import { isOrdinary, isPhrase, piecesOf } from "./withheld.ts";
 
 /** A finding may quote an application's line if it has this much of a value, after the same text as in that line. */
 const QUOTED_MIN_LENGTH = 4;
@@ -26,7 +29,13 @@ const PLAIN_KEY = /^([a-z]{1,12}(\/[a-z]{1,12}){0,3}\/?)?$/;
 /** The same after a prefix such as "app/", with which a password does not start by chance. */
 const NUMBERED_KEY = /^(([a-z]{1,12}\d{0,4}|\d{1,6})([-_./:]|$)){0,6}$/;
 
+const PUBLIC_SETTINGS = "publicSettings";
+const PUBLIC_SETTINGS_ADVICE = `If the application's \`env\`, arguments and configuration files hold no secret, give it \`${PUBLIC_SETTINGS}: true\` to see their values.`;
+
 const known = new Redactor();
+const fileValues = new FileValues();
+/** Whether a plan has had an application whose settings are withheld. */
+let hasPrivateSettings = false;
 const added = new Set<string>();
 
 /** Throws `RangeError` as `Redactor.add` does. */
@@ -47,6 +56,7 @@ export function knownSecrets(): readonly string[] {
  */
 export function addSecretsOfPlan(plan: Plan): void {
   withholdInPlan(plan);
+  hasPrivateSettings ||= (plan.apps ?? []).some(({ command, publicSettings }) => command && !publicSettings);
   addSecrets(secretsIn(plan));
   addSecrets(
     (plan.apps ?? [])
@@ -61,6 +71,19 @@ export function addSecretsOfPlan(plan: Plan): void {
 }
 
 function withholdInPlan(plan: Plan): void {
+  const { apps = [], faults } = plan;
+  const { isName, published } = namesIn(plan);
+  for (const screened of screenedValuesIn({ apps, faults }, [], isName)) known.withheld.add(screened, published);
+}
+
+interface Names {
+  /** Whether a word at this place of the plan is a name, a key or a file that reports and packs show anyway. */
+  isName(word: string, path: readonly string[]): boolean;
+  /** A text that has those names. */
+  readonly published: string;
+}
+
+function namesIn(plan: Plan): Names {
   const { apps = [], target, keys, phases, faults } = plan;
   const prefixes = apps.flatMap((app) => [app.keys ?? [], app.view?.prefix ?? []].flat());
   const names = [...apps.flatMap(instanceNames), ...[plan, ...apps, ...phases, ...faults].map(({ name }) => name)];
@@ -74,8 +97,63 @@ function withholdInPlan(plan: Plan): void {
     return names.includes(word) || isKey(word) || (app !== undefined && isFileIn(app.dir, word));
   };
   const places = apps.map(({ dir, files, image, user }) => [dir, files, image, user]);
-  const published = JSON.stringify([names, prefixes, keys.prefix, target, places]);
-  for (const screened of screenedValuesIn({ apps, faults }, [], isName)) known.withheld.add(screened, published);
+  return { isName, published: JSON.stringify([names, prefixes, keys.prefix, target, places]) };
+}
+
+/**
+ * Returns a function that reads the files of one of the plan's applications, so that their values are withheld if it
+ * prints them. Call that only with the user's consent. Its argument stands for `{data}`, and it throws `RangeError` if
+ * there are too many values.
+ */
+export function fileWithholder(app: App, plan: Plan, environment: NodeJS.ProcessEnv): (dataDir?: string) => void {
+  const { isName } = namesIn(plan);
+  const place = ["apps", String(plan.apps?.findIndex(({ name }) => name === app.name)), "env"];
+  const shown = new Set(textsIn(redactInput(plan)));
+  const published = [...shown].join("\n");
+  // The URL of a proxy or a mirror may have a token anywhere in it.
+  const urls = Object.entries(inheritedBy(environment))
+    .filter(([, value]) => /\b(https?|socks\w*):\/\/|:[^/]*@/.test(value))
+    .map(([name, value]) => ({ name, value, isPrivate: true }));
+  const seen = new Set<string>();
+  return (dataDir) => {
+    for (const { name, value, isPrivate } of [...urls, ...settingsInFilesOf(app, dataDir)]) {
+      const key = `${isPrivate} ${name}\0${value}`;
+      if (seen.has(key)) continue;
+      seen.add(key);
+      for (const secret of secretsIn(value, name)) fileValues.add({ name, value: secret }, published);
+      if (shown.has(value) || (app.publicSettings && !isPrivate)) continue;
+      if (screenedValuesIn(value, place, isName).some(({ withheld }) => withheld.length > 0))
+        fileValues.add({ name, value }, published);
+    }
+  };
+}
+
+/** Withholds what the records of applications quote of the values in their files, and returns it. */
+export function withholdPrintedIn(records: readonly AppRecord[]): readonly PrintedValue[] {
+  const found = [...new Set(textsIn(records))].flatMap((text) => fileValues.printedIn(text));
+  const printed = [...new Map(found.map((one) => [JSON.stringify(one), one])).values()];
+  withholdPrinted(printed);
+  return printed;
+}
+
+/** Withholds values that `withholdPrintedIn` has returned, also in another process. */
+export function withholdPrinted(printed: readonly PrintedValue[]): void {
+  for (const { value, before } of printed) {
+    if (before !== undefined) known.printed.addQuotation({ before, value, after: "" });
+    else if (isOrdinary(value) || isPhrase(value)) known.printed.addWord(value);
+    else known.printed.addDistinctive(value);
+  }
+}
+
+/**
+ * The advice for redacted evidence, which is a text or plain data, if it lacks a value that may be an application's
+ * setting. Empty if it lacks none, or has the advice already.
+ */
+export function publicSettingsAdvice(evidence: unknown): readonly string[] {
+  if (!hasPrivateSettings) return [];
+  const texts = textsIn(evidence);
+  const has = (part: string): boolean => texts.some((text) => text.includes(part));
+  return has(REDACTED) && !has(PUBLIC_SETTINGS) ? [PUBLIC_SETTINGS_ADVICE] : [];
 }
 
 /** Withholds what the allow-list does not cover in a target file. `published` has the names that reports show. */
@@ -132,11 +210,12 @@ export function withholdStoredValues(plan: Plan, records: readonly AppRecord[], 
       ? [value]
       : new Matcher([whole]).spansIn(texts).map((span) => texts.slice(...span));
     for (const part of quoted) {
-      if (stored.isDistinctive(part)) known.withheld.addDistinctive(part);
+      const withheld = known.printed.wordSpansIn(value).length > 0 ? known.printed : known.withheld;
+      if (stored.isDistinctive(part)) withheld.addDistinctive(part);
       // A word that is a whole line has no context of its own, so it takes the one in which findings quote a line.
       const isBare = before + after === "" && !`\n${texts}`.includes(`\n${part}`);
       for (const context of isBare ? ['"', ": "] : [before])
-        known.withheld.addQuotation({ before: context, value: part, after: part === value ? after : "" });
+        withheld.addQuotation({ before: context, value: part, after: part === value ? after : "" });
     }
   }
 }
@@ -158,7 +237,11 @@ export function withoutStoredValues(plan: Plan, records: readonly AppRecord[]): 
 
 function storedValuesOf(plan: Plan, records: readonly AppRecord[]): StoredValues {
   const published = textsIn(redact(plan)).join("\n");
-  return new StoredValues(plan.apps ?? [], records, (text) => known.withheld.wordSpansIn(text), published);
+  return new StoredValues(plan.apps ?? [], records, wordSpansIn, published);
+}
+
+function wordSpansIn(output: string): readonly Span[] {
+  return [...known.withheld.wordSpansIn(output), ...known.printed.wordSpansIn(output)];
 }
 
 /**
@@ -167,6 +250,11 @@ function storedValuesOf(plan: Plan, records: readonly AppRecord[]): StoredValues
  */
 export function redact<Value>(value: Value): Value {
   return known.data(value);
+}
+
+/** Like `redact`, for a plan or a file from which a run is repeated. It keeps the values of applications' files. */
+export function redactInput<Value>(value: Value): Value {
+  return known.data(value, true);
 }
 
 /** The combinations of `--vary`, with a number for each withheld value of a setting, so that they can be told apart. */
@@ -179,9 +267,9 @@ export function numberWithheld(cells: readonly Cell[]): readonly Cell[] {
   return cells.map((cell) => Object.fromEntries(Object.entries(cell).map(shown)));
 }
 
-/** Like `redact`, for a program's output that an error quotes, in which long withheld words are replaced too. */
+/** Like `redact`, for a program's output that an error quotes, also without long words and files' values. */
 export function redactOutput(output: string): string {
-  return known.textWithout(output, known.withheld.wordSpansIn(output));
+  return known.textWithout(output, [...wordSpansIn(output), ...fileValues.spansIn(output)]);
 }
 
 /** The known secrets, and the pieces of them, that `text` contains. */

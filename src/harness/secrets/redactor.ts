@@ -23,6 +23,8 @@ const CERTAIN_NAME = /^--|(^|\.)[A-Z][A-Z\d_]*$/;
 
 export class Redactor {
   readonly withheld: WithheldValues = new WithheldValues();
+  /** What applications have printed of the values in their files. It stays in those files, and in their plan. */
+  readonly printed: WithheldValues = new WithheldValues();
   readonly #secrets = new Set<string>();
   readonly #spellings = new Matcher();
 
@@ -40,13 +42,22 @@ export class Redactor {
   }
 
   /** Replaces the withheld values, the added secrets, and those that the text itself shows to be such. */
-  text(text: string, isIdentifier = false): string {
-    return withoutSpans(text, [...this.#secretSpans(text, isIdentifier), ...this.withheld.spansIn(text, isIdentifier)]);
+  text(text: string, isIdentifier = false, isInput = false): string {
+    return withoutSpans(text, this.#spansIn(text, isIdentifier, isInput));
   }
 
   /** Also replaces `spans`, in the same step: a secret that had lost a part to them would no longer be recognized. */
   textWithout(text: string, spans: readonly Span[]): string {
-    return withoutSpans(text, [...spans, ...this.#secretSpans(text, false), ...this.withheld.spansIn(text, false)]);
+    return withoutSpans(text, [...spans, ...this.#spansIn(text, false, false)]);
+  }
+
+  #spansIn(text: string, isIdentifier: boolean, isInput: boolean): readonly Span[] {
+    return [
+      ...this.#secretSpans(text, isIdentifier),
+      ...this.withheld.spansIn(text, isIdentifier),
+      ...this.withheld.settingSpansIn(text),
+      ...(isInput ? [] : this.printed.spansIn(text, isIdentifier)),
+    ];
   }
 
   #secretSpans(text: string, isIdentifier: boolean): readonly Span[] {
@@ -64,11 +75,13 @@ export class Redactor {
   /**
    * Plain data with its texts redacted. The parts without a secret are not copied. Numbers and identifiers keep their
    * values, so that the password "pass" cannot change an outcome. An object that occurs twice is copied at most once.
+   * `isInput` says that the data is a plan or an application's file, from which the run is to be repeated.
    */
-  data<Value>(value: Value): Value {
+  data<Value>(value: Value, isInput = false): Value {
     const copies = new Map<object, unknown>();
     const words = new Map<string, string>();
-    const unquoted = (text: string): string => getOrAdd(words, text, () => this.text(text, IDENTIFIER.test(text)));
+    const unquoted = (text: string): string =>
+      getOrAdd(words, text, () => this.text(text, IDENTIFIER.test(text), isInput));
     const keys = new Map<string, string>();
     // Code reads the keys, so a word of an inline script, such as exitCode, must not change one.
     const keyOf = (key: string): string =>
@@ -76,7 +89,7 @@ export class Redactor {
         IDENTIFIER.test(key) ? withoutSpans(key, this.#secretSpans(key, true)) : unquoted(key),
       );
     const redacted = (node: unknown, isQuote: boolean): unknown => {
-      if (typeof node === "string") return isQuote ? this.text(node) : unquoted(node);
+      if (typeof node === "string") return isQuote ? this.text(node, false, isInput) : unquoted(node);
       if (typeof node !== "object" || node === null) return node;
       const result = copies.get(node) ?? redactedObject(node, isQuote);
       if (result !== node) copies.set(node, result);

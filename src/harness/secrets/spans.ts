@@ -16,12 +16,20 @@ export type Span = readonly [start: number, end: number];
 /** How a secret looks in JSON, a shell, YAML, HTML, a URL and base64, and in output that is recorded line by line. */
 export function spellingsOf(secret: string): readonly string[] {
   const bytes = Buffer.from(secret);
+  const base64 = bytes.toString("base64").replace(/=+$/, "");
+  // Most values have nothing to escape, and a file may have many thousands.
+  if (/^[\w.-]+$/.test(secret))
+    return [secret, ...remnantInSite(secret), ...(base64.length >= DISTINCT_MIN_LENGTH ? [base64] : [])].filter(
+      (spelling) => spelling.length >= WORD_MIN_LENGTH,
+    );
   const inJson = (text: string): string => JSON.stringify(text).slice(1, -1);
   // Headlines and reasons collapse the white space of what they quote.
   const collapsed = secret.replaceAll(/\s+/g, " ").trim();
+  const inAscii = inJson(secret).replace(/[^ -~]/g, (unit) => `\\u${hexOf(unit).toLowerCase().padStart(4, "0")}`);
+  const inSingleQuotes = inJson(secret).replaceAll('\\"', '"');
   const quoted = [secret, inJson(secret), secret.replaceAll("'", "''")];
-  const pieces = [...secret.split(/\p{Cc}/u).map((line) => line.trim()), bytes.toString("base64").replace(/=+$/, "")];
-  return [
+  const pieces = [...secret.split(/\p{Cc}/u).map((line) => line.trim()), base64];
+  const spellings = [
     ...quoted.flatMap((text) => [text, inJson(text), text.replaceAll("'", "'\\''")]),
     secret.trim(),
     collapsed,
@@ -29,10 +37,16 @@ export function spellingsOf(secret: string): readonly string[] {
     escapeHtml(secret),
     // Go's JSON escapes the characters of HTML.
     inJson(secret).replace(/[<>&]/g, (character) => `\\u00${hexOf(character).toLowerCase()}`),
+    // Python's JSON escapes all but ASCII, PHP's also slashes, and that of .NET also most punctuation.
+    ...[inAscii, inAscii.replaceAll("/", "\\/")],
+    inJson(secret).replace(/\\"|[<>&'+`]|[^ -~]/g, (text) => `\\u${hexOf(text.slice(-1)).padStart(4, "0")}`),
+    // Python and Node print a string in single quotes.
+    ...[inSingleQuotes, inSingleQuotes.replaceAll("'", "\\'")],
     ...spellingsInUrl(bytes.toString()),
     secret.replace(/(%[\da-f]{2})+/gi, (escaped) => Buffer.from(escaped.replaceAll("%", ""), "hex").toString()),
     ...pieces.filter((piece) => piece.length >= DISTINCT_MIN_LENGTH),
-  ].filter((spelling) => spelling.length >= WORD_MIN_LENGTH);
+  ];
+  return [...new Set(spellings)].filter((spelling) => spelling.length >= WORD_MIN_LENGTH);
 }
 
 /** Libraries differ in the punctuation that they escape, in how they write a space, and in the case of the digits. */
@@ -55,12 +69,14 @@ function remnantInSite(secret: string): readonly string[] {
   return site.replace(/PATH|\bN\b|\W/g, "").length >= REMNANT_MIN_LENGTH ? [site] : [];
 }
 
-/** A part of "app.test.js" or of "0.1234" is not a whole word, but the value in "-pVALUE" is. */
+/**
+ * A part of "app.test.js" or of "0.1234" is not a whole word. The value in "-pVALUE" is one, and so is a word after an
+ * escaped line break or a terminal's colour code.
+ */
 export function isWholeWord(text: string, start: number, end: number): boolean {
-  const before = text.slice(Math.max(0, start - 3), start);
-  return (
-    (!/\w[.-]?$/.test(before) || /(^|[^\w-])-[A-Za-z]$/.test(before)) && !/^[.-]?\w/.test(text.slice(end, end + 2))
-  );
+  const before = text.slice(Math.max(0, start - 4), start);
+  const isAtStart = !/\w[.-]?$/.test(before) || /((^|[^\w-])-[A-Za-z]|\\[nrt]|[[;]\d\d?m)$/.test(before);
+  return isAtStart && !/^[.-]?\w/.test(text.slice(end, end + 2));
 }
 
 /** Spans that overlap become one marker, so that neither secret leaves a piece of the other. */

@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { isAbsolute, join, resolve } from "node:path";
 import { isAlias, parseDocument, visit } from "yaml";
+import type { App } from "../apps/model/app.ts";
 import { PACKAGE_FOLDER } from "../host/package.ts";
 import { OPERATIONS } from "../model/operations.ts";
 import { type IsName, type Position, type WithheldPart, withheldParts } from "./allow-list.ts";
@@ -15,6 +16,8 @@ interface Supplied {
   readonly name: string;
   /** Where it is in the settings. */
   readonly path: readonly string[];
+  /** Whether its application has `publicSettings`. */
+  readonly isPublic?: boolean;
 }
 
 export interface ScreenedValue extends Supplied {
@@ -42,7 +45,9 @@ function* suppliedIn(settings: unknown, path: readonly string[]): Generator<Supp
       yield { value, position, name: namedWord(words, i)[0], path };
     }
   } else if (typeof settings === "object") {
-    for (const [key, field] of Object.entries(settings ?? {})) yield* suppliedIn(field, [...path, key]);
+    const isPublic = /^apps(\.[^.]+)?$/.test(place) && (settings as Partial<App> | null)?.publicSettings === true;
+    for (const [key, field] of Object.entries(settings ?? {}))
+      for (const supplied of suppliedIn(field, [...path, key])) yield isPublic ? { ...supplied, isPublic } : supplied;
   } else if (VARIABLE_PATH.test(place)) {
     yield { value: String(settings), position: "variable", name: path.at(-1) as string, path };
   } else if (COMMAND_PATH.test(place)) {
@@ -59,7 +64,7 @@ export function screenedValuesIn(
 ): readonly ScreenedValue[] {
   return [...suppliedIn(settings, path)].map((supplied) => {
     const isKnown: IsName = (word) => Object.hasOwn(OPERATIONS, word) || isName(word, supplied.path);
-    const withheld = withheldParts(supplied.value, supplied.position, isKnown);
+    const withheld = supplied.isPublic ? [] : withheldParts(supplied.value, supplied.position, isKnown);
     return { ...supplied, withheld: withheld.length > 0 && isShipped(supplied.value) ? [] : withheld };
   });
 }

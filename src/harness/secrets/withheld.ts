@@ -95,8 +95,13 @@ export class WithheldValues {
   /** The values with the texts around them, and where in each of those a value is. */
   readonly #quotations = new Matcher();
   readonly #placesInQuotations = new Map<string, readonly Span[]>();
+  readonly #entriesMax: number;
 
-  /** `published` has the names that reports show anyway. Throws `RangeError` beyond `ENTRIES_MAX`. */
+  constructor(entriesMax: number = ENTRIES_MAX) {
+    this.#entriesMax = entriesMax;
+  }
+
+  /** `published` has the names that reports show anyway. Throws `RangeError` beyond its limit of entries. */
   add({ value, name, path, withheld }: ScreenedValue, published = ""): void {
     if (value.includes(REDACTED)) return;
     const spans = withheld.map(({ start, text }): Span => [start, start + text.length]);
@@ -126,9 +131,15 @@ export class WithheldValues {
     }
   }
 
-  /** Throws `RangeError` beyond `ENTRIES_MAX`. */
+  /** Throws `RangeError` beyond its limit of entries. */
   addDistinctive(value: string): void {
     this.#addSpellings(spellingsOf(value).filter((spelling) => spelling === value || !isOrdinary(spelling)));
+  }
+
+  /** Adds a value that is replaced only in what an application has printed. */
+  addWord(value: string): void {
+    this.#requireRoom();
+    this.#longWords.add(value);
   }
 
   #addSpellings(spellings: readonly string[]): void {
@@ -136,7 +147,7 @@ export class WithheldValues {
     for (const spelling of spellings) this.#spellings.add(spelling);
   }
 
-  /** Throws `RangeError` beyond `ENTRIES_MAX`. */
+  /** Throws `RangeError` beyond its limit of entries. */
   addQuotation({ before, value, after }: Quotation): void {
     this.#requireRoom();
     if (value === "") return;
@@ -173,8 +184,13 @@ export class WithheldValues {
     for (const [at, until] of this.#quotations.wholeSpansIn(text))
       for (const [start, end] of this.#placesInQuotations.get(text.slice(at, until)) as readonly Span[])
         if (at + end < until || !/\w/.test(text[until] ?? "")) spans.push([at + start, at + end]);
+    return spans;
+  }
+
+  /** The withheld values of `--set`. A stored command line may have one that its plan no longer shows. */
+  settingSpansIn(text: string): readonly Span[] {
+    const spans: Span[] = [];
     if (!text.includes("apps")) return spans;
-    // A stored command line may have a setting that its plan no longer shows, so these need not be known.
     for (const match of text.matchAll(SETTING)) {
       const group = match[2] === undefined ? 4 : 2;
       const value = (match[group + 1] as string).replaceAll("'\\''", "'");
@@ -195,7 +211,7 @@ export class WithheldValues {
 
   /** To forget a value would be to publish it. */
   #requireRoom(): void {
-    if (this.#spellings.size + this.#quotations.size >= ENTRIES_MAX)
-      throw new RangeError(`cannot withhold more than ${ENTRIES_MAX} values`);
+    if (this.#spellings.size + this.#longWords.size + this.#quotations.size >= this.#entriesMax)
+      throw new RangeError(`cannot withhold more than ${this.#entriesMax} values`);
   }
 }

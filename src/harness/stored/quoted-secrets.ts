@@ -1,7 +1,6 @@
 /**
  * A run's redactions.json: the secrets and withheld values that its evidence quotes. With it, a later `report` or
- * `pack` redacts the value of a variable or a target file that it does not have. A secret that nothing printed is not
- * stored.
+ * `pack` redacts the value of a variable or a file that it does not have. A secret that nothing printed is not stored.
  */
 
 import { createHash } from "node:crypto";
@@ -12,14 +11,18 @@ import { parse } from "yaml";
 import { z } from "zod";
 import { readText, TextError } from "../../base/text.ts";
 import { replaceFile } from "../../env/node/replace-file.ts";
+import type { AppRecord } from "../apps/model/checks.ts";
 import { isSystemError } from "../model/exit.ts";
 import { isFileTarget, type Plan } from "../model/plan.ts";
+import type { PrintedValue } from "../secrets/file-values.ts";
 import {
   addSecrets,
   addSecretsOfPlan,
   secretsQuotedIn,
   withheldQuotedIn,
   withholdIn,
+  withholdPrinted,
+  withholdPrintedIn,
   withholdQuoted,
   withholdStoredValues,
 } from "../secrets/known.ts";
@@ -34,16 +37,30 @@ const STORED = z.object({
   format: z.literal(1),
   quoted: z.array(z.string()),
   withheld: z.array(z.string()).optional(),
+  printed: z.array(z.object({ value: z.string(), before: z.string().optional() })).optional(),
 });
 
 export class QuotedSecrets {
   readonly #quoted = new Set<string>();
   readonly #withheld = new Set<string>();
+  #printed: readonly PrintedValue[] = [];
+
+  /** Withholds what the applications have printed of their files, and saves it as `addOutput` does. */
+  addAppRecords(folder: string, records: readonly AppRecord[]): void {
+    this.#savingNew(folder, () => {
+      this.#printed = withholdPrintedIn(records);
+      this.#search(records);
+    });
+  }
 
   /** Saves a new secret in `output`, which is plain data, at once, because the run may be killed. */
   addOutput(folder: string, output: unknown): void {
+    this.#savingNew(folder, () => this.#search(output));
+  }
+
+  #savingNew(folder: string, search: () => void): void {
     const before = this.#count;
-    this.#search(output);
+    search();
     try {
       if (this.#count > before) this.#save(folder);
     } catch {
@@ -64,7 +81,7 @@ export class QuotedSecrets {
   }
 
   get #count(): number {
-    return this.#quoted.size + this.#withheld.size;
+    return this.#quoted.size + this.#withheld.size + this.#printed.length;
   }
 
   #search(value: unknown): void {
@@ -76,13 +93,19 @@ export class QuotedSecrets {
   }
 
   #save(folder: string): void {
-    const text = JSON.stringify({ format: 1, quoted: [...this.#quoted], withheld: [...this.#withheld] });
+    const text = JSON.stringify({
+      format: 1,
+      quoted: [...this.#quoted],
+      withheld: [...this.#withheld],
+      printed: this.#printed,
+    });
     replaceFile(join(folder, RUN_FILES.redactions), `${text}\n`);
   }
 }
 
 /** Makes the secrets of a run folder known to `redact`. Throws `RunFileError` and system errors. */
 export function addSecretsOfRun(folder: string): void {
+  addQuotedSecrets(folder);
   if (existsSync(join(folder, RUN_FILES.plan))) {
     const plan = readPlan(folder);
     addSecretsOfPlan(plan);
@@ -90,7 +113,6 @@ export function addSecretsOfRun(folder: string): void {
     if (hasAppRecords(folder) && existsSync(join(folder, RUN_FILES.verdict)))
       withholdStoredValues(plan, readAppRecords(folder, plan), readVerdict(folder));
   }
-  addQuotedSecrets(folder);
 }
 
 /**
@@ -115,9 +137,10 @@ function addQuotedSecrets(folder: string): void {
   if (!existsSync(path)) return;
   const text = readFileSync(path, "utf8");
   try {
-    const { quoted, withheld = [] } = STORED.parse(JSON.parse(text));
+    const { quoted, withheld = [], printed = [] } = STORED.parse(JSON.parse(text));
     addSecrets(quoted);
     withholdQuoted(withheld);
+    withholdPrinted(printed);
   } catch {
     // A parser's message could quote a secret.
     throw new RunFileError(`${path} is damaged, so the run's secrets cannot be redacted`);

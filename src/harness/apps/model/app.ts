@@ -18,6 +18,8 @@ export interface App extends AppChecks {
   readonly env: Readonly<Record<string, string>>;
   /** The names of variables that the commands get from faultline's environment. Their values are secrets. */
   readonly passEnv?: readonly string[] | undefined;
+  /** Whether `env`, the arguments and the configuration files may be shared, apart from recognized secrets. */
+  readonly publicSettings?: boolean | undefined;
   /** Patterns of folders that are searched for programs after the PATH. */
   readonly path: readonly string[];
   readonly user?: string | undefined;

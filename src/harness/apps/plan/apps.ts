@@ -42,6 +42,12 @@ const appFields = z.strictObject({
     .max(PASSED_VARIABLES_MAX)
     .describe("Names of variables to pass on from faultline's environment. Their values are secrets.")
     .optional(),
+  publicSettings: z
+    .boolean()
+    .describe(
+      "Shows `env`, the arguments and the values of configuration files in reports and packs. Recognized secrets, `.env` files and `passEnv` stay withheld.",
+    )
+    .optional(),
   path: searchPath,
   user: userName.describe("The user that runs the commands if faultline runs as root.").optional(),
   image: argument.min(1).describe("The image that has the programs. Used only by the runtime `docker`.").optional(),
@@ -75,6 +81,7 @@ export function appErrors({ apps = [], phases, target }: Plan): readonly Validat
     for (const key of [
       "prepare",
       "passEnv",
+      "publicSettings",
       "image",
       "leads",
       "view",

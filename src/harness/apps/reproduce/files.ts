@@ -1,7 +1,7 @@
 /** Selects the files of a plan's applications that a pack embeds, and keeps secrets out of them. */
 import { isUtf8 } from "node:buffer";
 import { createHash } from "node:crypto";
-import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
+import { existsSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, relative, resolve } from "node:path";
 import { asShipped } from "../../plan/shipped.ts";
 import { PLAN_MAX_BYTES } from "../../plan/text.ts";
@@ -9,21 +9,18 @@ import { filesOfPlugin } from "../../plugins/files.ts";
 import { supplyLineOf } from "../../run/embedded-files.ts";
 import {
   filesNamedBy,
-  isEnvFile,
   LISTED_MAX,
-  PROGRAM,
   pathsUnder,
   secretsInFile,
   secretsInFilesOf,
+  whyPrivate,
 } from "../../secrets/files.ts";
-import { mentionsSecret, PRIVATE_KEY } from "../../secrets/find.ts";
-import { addSecrets, redact } from "../../secrets/known.ts";
+import { PRIVATE_KEY } from "../../secrets/find.ts";
+import { addSecrets, redactInput } from "../../secrets/known.ts";
 import type { App, PackedApps } from "../model/app.ts";
 
 /** The rest of a plan file's size is for the plan, the evidence and indentation. */
 const FILES_MAX_BYTES = PLAN_MAX_BYTES / 2;
-const KEY_FILE = /\.(key|ppk|jwk)$/i;
-const CREDENTIALS_FILE = /^\.(netrc|npmrc|pgpass)$|^kubeconfig$/;
 
 interface AppFile {
   readonly path: string;
@@ -47,7 +44,7 @@ export function packApps(apps: readonly App[]): PackedApps {
   const { texts, omitted } = readFiles(all);
   const embedded = [...texts].map(([path, text]) => ({
     name: nameOf(path),
-    text: redact({ text }).text,
+    text: redactInput({ text }).text,
     original: text,
   }));
   const hash = createHash("sha256").update(JSON.stringify(embedded.map(({ name, text }) => [name, text])));
@@ -82,7 +79,7 @@ function readFiles(all: readonly AppFile[]): Readonly<Record<"texts" | "omitted"
   const omitted = new Map<string, string>();
   // A file may be named twice, and only once as a secret.
   for (const file of all) {
-    const reason = whyPrivate(file);
+    const reason = whyPrivate(file.path, file.option, file.folders);
     if (reason !== null) omitted.set(file.path, reason);
   }
   let room = FILES_MAX_BYTES;
@@ -107,16 +104,6 @@ function readText(path: string, maxBytes: number): string | null {
   if (statSync(path).size > maxBytes) return null;
   const bytes = readFileSync(path);
   return isUtf8(bytes) ? bytes.toString() : null;
-}
-
-/** Why the file's name, that of a link's target or a folder, or its option rules out sharing it, or null. */
-function whyPrivate({ path, option, folders }: AppFile): string | null {
-  if (PROGRAM.test(realpathSync(path))) return null;
-  const names = [path, realpathSync(path)].map((each) => basename(each));
-  if (names.some((name) => isEnvFile(name, option))) return "is a .env file";
-  if (names.some((name) => KEY_FILE.test(name))) return "holds a private key";
-  const isCredentials = (name: string): boolean => CREDENTIALS_FILE.test(name) || name.split(".").some(mentionsSecret);
-  return [option, ...names, ...folders].some(isCredentials) ? "holds credentials" : null;
 }
 
 function filesOfApp(app: App): readonly AppFile[] {

@@ -1,9 +1,9 @@
 /** Runs the commands with which a plan examines an application's instances: `ready`, `probe` and `verify`. */
 import { withTimeout } from "../../../base/with-timeout.ts";
 import { pause } from "../../../env/poll.ts";
-import { LaunchError } from "../../cluster/cluster.ts";
 import { formatRoughDuration } from "../../model/format.ts";
 import { redactOutput } from "../../secrets/known.ts";
+import { startError } from "../cluster/start-error.ts";
 import { type CommandResult, displayText, failureText } from "../history/recorder.ts";
 import { instanceNames } from "../model/app.ts";
 import { type Probe, type Ready, recordsOfKind, type Verify } from "../model/checks.ts";
@@ -57,7 +57,7 @@ export async function awaitReady(context: AppContext, ready: Ready): Promise<voi
   const late = reasons.findIndex((reason) => reason !== null);
   if (late < 0 || context.signal.aborted) return;
   const limit = formatRoughDuration(ready.withinMs * 1e6);
-  throw new LaunchError(`${instances[late]} was not ready within ${limit}: ${reasons[late]}`);
+  throw startError(`${instances[late]} was not ready within ${limit}: ${reasons[late]}`);
 }
 
 async function whyNeverReady(context: AppContext, ready: Ready, instance: string): Promise<string | null> {

@@ -1,17 +1,19 @@
 /** An application as a role: its programs, and its commands with their placeholders and variables. */
 import { statSync } from "node:fs";
+import { resolve } from "node:path";
 import { nearest } from "../../../base/nearest.ts";
-import { LaunchError } from "../../cluster/cluster.ts";
 import { clientUser, PASSWORD } from "../../cluster/credentials.ts";
+import { memberDataDir } from "../../cluster/paths.ts";
 import { exitText } from "../../cluster/ready.ts";
 import type { LaunchRole, RoleMember } from "../../cluster/roles/role.ts";
 import type { Command } from "../../cluster/supervisor.ts";
 import type { Plan } from "../../model/plan.ts";
 import { secretsInFilesOf } from "../../secrets/files.ts";
-import { addSecrets } from "../../secrets/known.ts";
+import { addSecrets, fileWithholder } from "../../secrets/known.ts";
 import { expand, placeholdersIn } from "../../targets/file/placeholders.ts";
 import { accountOf, findExecutable } from "../../targets/file/programs.ts";
 import { type ResolveContext, TargetError } from "../../targets/target.ts";
+import { startError } from "../cluster/start-error.ts";
 import { type App, commandsOf } from "../model/app.ts";
 
 const PREPARE_TIMEOUT_MS = 120_000;
@@ -30,6 +32,8 @@ export interface FoundApp extends App {
   readonly placeholders: readonly string[];
   /** Throws `TargetError`. */
   programOf(written: string): string;
+  /** Reads its files again, now also those in an instance's data directory. Throws `TargetError`. */
+  withholdFiles(dataDir: string): void;
 }
 
 /** What differs between the instances of an application. */
@@ -53,6 +57,18 @@ export async function findApp(app: App, plan: Plan, context: ResolveContext): Pr
   }
   const passed = passedVariables(app, context.environment);
   if (command.length > 0) addSecrets([...passed.map(([, value]) => value), ...secretsInFilesOf(app)]);
+  const readFiles = fileWithholder(app, plan, context.environment);
+  const withholdFiles = (dataDir?: string): void => {
+    try {
+      readFiles(dataDir);
+    } catch (error) {
+      if (!(error instanceof RangeError)) throw error;
+      throw new TargetError(
+        `${owner}: its files have too many values to withhold: if none is secret, set publicSettings`,
+      );
+    }
+  };
+  if (command.length > 0) withholdFiles();
   const image = plan.runtime === "docker" ? app.image : undefined;
   const search = { owner, folder: dir, path, environment: context.environment };
   const programOf = (written: string): string => (image === undefined ? findExecutable(written, search) : written);
@@ -67,6 +83,7 @@ export async function findApp(app: App, plan: Plan, context: ResolveContext): Pr
     passed,
     placeholders,
     programOf,
+    withholdFiles,
   };
 }
 
@@ -147,9 +164,11 @@ export function appRole(app: FoundApp, valuesOf: (instance: string) => InstanceV
       const ended = AbortSignal.any(options.signal === undefined ? [late] : [late, options.signal]);
       const exit = await member.run(commandOf(app, prepare, member, valuesOf(instance.name)), ended, true);
       options.signal?.throwIfAborted();
+      // The command may have written the application's configuration.
+      app.withholdFiles(resolve(memberDataDir(options.runDir, instance.name)));
       const failure = late.aborted ? `did not finish within ${PREPARE_TIMEOUT_MS / 1000} s` : exitText(exit);
       if (exit.code !== 0)
-        throw new LaunchError(`the prepare command of ${instance.name} ${failure}; ${await member.logTail()}`);
+        throw startError(`the prepare command of ${instance.name} ${failure}; ${await member.logTail()}`);
     },
   };
 }

@@ -11,7 +11,7 @@ import { DUMP_START } from "../../model/goroutine-dump.ts";
 import type { OperationRecord } from "../../model/history.ts";
 import { splitMetricName } from "../../model/metric.ts";
 import type { Evidence } from "../../model/outcome.ts";
-import { redact } from "../../secrets/known.ts";
+import { redact, withoutStoredValues } from "../../secrets/known.ts";
 import type { ConfinedPath } from "../../stored/confined-path.ts";
 import { openRunHistory } from "../../stored/open-run.ts";
 import { hasOperation } from "../../stored/reader.ts";
@@ -136,7 +136,7 @@ export async function readEvidence(folder: string, crashTexts: readonly string[]
     ...(logged.length > 0 && { logged: loggedTexts(logged) }),
     ...(await readGoroutines(folder, dumpedMembers(events))),
     ...(missed.length > 0 && { missed: missed.map(missedText) }),
-    logs: { ...logs, ...(plan && outputOf(readAppRecords(folder, plan), missed)) },
+    logs: { ...logs, ...(plan && outputOf(withoutStoredValues(plan, readAppRecords(folder, plan)), missed)) },
   };
 }
 

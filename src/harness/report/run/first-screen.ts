@@ -1,4 +1,5 @@
 /** The first screen of a run's page: the head that the terminal ends on, around the figure that proves it. */
+import type { AppRecord } from "../../apps/model/checks.ts";
 import { DOUBTS } from "../../model/doubts.ts";
 import { dumpedMembers, whyUnverified } from "../../model/events.ts";
 import { clip, formatDuration } from "../../model/format.ts";
@@ -9,6 +10,7 @@ import { hasOnlyMissedAfterKill } from "../../model/outside-kills.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { StoredRun } from "../../model/stored-run.ts";
 import type { Verdict } from "../../model/verdict.ts";
+import { publicSettingsAdvice } from "../../secrets/known.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
 import { statusBadge } from "../document/badge.ts";
 import { evidenceText, type HeadSource, headOf, nextStepsOf } from "../document/head.ts";
@@ -26,7 +28,7 @@ import { itemized } from "../text/policy.ts";
 import { isBroken, runCaveats } from "./caveats.ts";
 import { harmOfIncident, incidentsOf } from "./incidents/incidents.ts";
 import { passedLists } from "./passed.ts";
-import { extentText, fixSteps, knownBugText, verdictHead } from "./verdict-head.ts";
+import { appSteps, extentText, fixSteps, knownBugText, verdictHead } from "./verdict-head.ts";
 
 /** A longer headline is set smaller, so that it leaves room for the figure. */
 const SHORT_HEADLINE_MAX = 90;
@@ -36,6 +38,7 @@ const UNVERIFIED_MAX = 3;
 
 interface HeadedRun extends Pick<StoredRun, "plan" | "samples" | "events"> {
   readonly verdict: Verdict;
+  readonly appRecords?: readonly AppRecord[];
   readonly isRunning?: boolean;
 }
 
@@ -68,6 +71,8 @@ export function firstScreen(
   const shared = verdictHead(verdict, "they are listed below");
   const measured = measuredSentences(samples, verdict);
   const description = clip(plan.description, DESCRIPTION_MAX);
+  const isPass = outcome.status === "PASS";
+  const withheld = publicSettingsAdvice([verdict, run.appRecords]);
   const head = {
     ...shared,
     headline: headlineOf(samples, verdict),
@@ -75,7 +80,14 @@ export function firstScreen(
     measured: isBroken(verdict) ? [] : measured,
     warnings: [...progressTexts(run), ...shared.warnings, ...environmentRemarks(samples.environment).warnings],
     caveats: runCaveats(samples, verdict),
-    next: run.isRunning ? [] : [...fixSteps(verdict), ...stepsOf(verdict, shrink)],
+    next: run.isRunning
+      ? []
+      : [
+          ...fixSteps(verdict),
+          ...stepsOf(verdict, shrink),
+          ...appSteps(verdict),
+          ...(isPass ? [] : withheld.map((text) => ({ text }))),
+        ],
     page: {
       // The name of a test's plan only abbreviates its description.
       ...(plan.isOfTest ? { title: description || plan.name, description: "" } : { title: plan.name, description }),
@@ -96,7 +108,9 @@ export function firstScreen(
     ...knownBugs.map(({ bug, evidence }) => html`<p class="cause"><b>Evidence of etcd ${bug}:</b> ${evidence}</p>`),
     ...unsaid,
     ...omitted.filter(({ kind }) => kind === "warning").map((one) => html`<p class="warning">${evidenceText(one)}</p>`),
-    ...notes.map((text) => html`<p class="soft">${text}</p>`),
+    ...[...notes, ...(isPass ? withheld.map((text) => text.replaceAll("`", "")) : [])].map(
+      (text) => html`<p class="soft">${text}</p>`,
+    ),
   ];
   const passed = passedLists(samples, verdict);
   // A figure may fill the rest of the screen, so only a counterexample or a crash precedes what was measured.

@@ -1,5 +1,7 @@
 /** The head of a run's result, which the terminal, Markdown and the run's page share. */
+
 import { sum } from "../../../base/sum.ts";
+import { PASS_ENV_ADVICE } from "../../apps/model/environment.ts";
 import { findingLines } from "../../checks/findings.ts";
 import { measureOf } from "../../metrics/measures.ts";
 import { divergenceLines } from "../../model/divergence.ts";
@@ -73,6 +75,12 @@ export function fixSteps({ knownBugs = [] }: Verdict): readonly NextStep[] {
   const newest = releases.toSorted(compareVersions).at(-1);
   const fixes = releases.length === 1 ? "fix" : "fixes";
   return newest === undefined ? [] : [{ text: `Run the plan on etcd ${newest} to confirm the ${fixes}.` }];
+}
+
+/** The advice for a run in which an application has failed. */
+export function appSteps({ checks }: Verdict): readonly NextStep[] {
+  const hasFailed = checks.some(({ subject, verdict }) => subject !== undefined && verdict === "invalid");
+  return hasFailed ? [{ text: PASS_ENV_ADVICE }] : [];
 }
 
 export function checkText(result: CheckResult): string {

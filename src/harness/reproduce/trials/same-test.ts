@@ -30,6 +30,7 @@ const FREE_IN_APP: readonly (keyof App)[] = [
   "files",
   "env",
   "passEnv",
+  "publicSettings",
   "path",
   "user",
   "image",

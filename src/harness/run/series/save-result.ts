@@ -7,6 +7,7 @@ import { withEvidence } from "../../model/outcome.ts";
 import { nextStepsOf } from "../../report/document/head.ts";
 import { resultPage } from "../../report/document/page.ts";
 import type { ResultDocument } from "../../report/document/result.ts";
+import { withPublicSettingsAdvice } from "../../report/document/withheld.ts";
 import { redact } from "../../secrets/known.ts";
 import { RunError } from "../error.ts";
 
@@ -32,7 +33,7 @@ export async function saveResult(document: ResultDocument, files: ResultFiles): 
     const { json, page, linked } = files;
     if (json !== undefined) replaceFile(join(folder, json[0]), `${JSON.stringify(redact(json[1]), null, 2)}\n`);
     const report = join(folder, page);
-    replaceFile(report, await resultPage(redact(document)));
+    replaceFile(report, await resultPage(withPublicSettingsAdvice(redact(document))));
     await linked?.();
     return { ...document, report };
   } catch (error) {

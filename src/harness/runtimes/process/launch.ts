@@ -3,6 +3,7 @@
 import { rename, rmdir } from "node:fs/promises";
 import { devNull } from "node:os";
 import { join, resolve } from "node:path";
+import { inheritedBy } from "../../apps/model/environment.ts";
 import { LaunchError } from "../../cluster/cluster.ts";
 import { launchOn } from "../../cluster/deployment.ts";
 import type { DiskFaultType } from "../../cluster/disk-faults.ts";
@@ -134,10 +135,11 @@ class ProcessSlot extends ChildHandle implements Slot {
     const { user, stopSignal = "SIGTERM", withDescendants = false, application } = this.#instance.role;
     // The user changes last, because entering the disks' namespace needs root.
     const asUser = identityPrefix(user, groupOf(this.#instance, instances));
+    const inherited = memberEnvironment(application === undefined ? process.env : inheritedBy(process.env));
     return ManagedProcess.start({
       name: this.#instance.name,
       command: [...commandPrefix, ...asUser, ...argv],
-      environment: this.#host.withDialer(this.#instance, { ...memberEnvironment(), ...environment }),
+      environment: this.#host.withDialer(this.#instance, { ...inherited, ...environment }),
       logFile,
       registry,
       stopSignal,

@@ -41,6 +41,7 @@ const app = z.object({
   dir: text,
   env: z.record(text, text),
   passEnv: texts.optional(),
+  publicSettings: z.boolean().optional(),
 });
 
 /** A map or null under this key is the settings of a plugin's workload (upgrade/plan.ts). */

@@ -13,10 +13,14 @@ import {
 import { dirname, join, resolve } from "node:path";
 import { type TestContext, test } from "node:test";
 import { parse } from "yaml";
+import type { App } from "../../../../src/harness/apps/model/app.ts";
+import type { AppRecord } from "../../../../src/harness/apps/model/checks.ts";
 import { PlanError } from "../../../../src/harness/plan/error.ts";
 import { refuseRedacted } from "../../../../src/harness/plan/secrets.ts";
 import { packRun } from "../../../../src/harness/reproduce/pack/pack.ts";
 import { loadPlanText } from "../../../../src/harness/run/plan-file.ts";
+import { filesNamedBy } from "../../../../src/harness/secrets/files.ts";
+import { fileWithholder, withholdPrintedIn } from "../../../../src/harness/secrets/known.ts";
 import { writePlan } from "../../../../src/harness/stored/run-files.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
 
@@ -213,4 +217,30 @@ test("a plan whose variables were withheld names them", () => {
   assert.throws(() => refuseRedacted({ apps: [{ env: { WORD: "_REDACTED_", MODE: "_REDACTED_" } }] }, "pack"), {
     message: "pack lacks a withheld value: set WORD, MODE in faultline's environment",
   });
+});
+
+test("the pack of an edited copy of a shipped application is complete, even if it has printed all of its files", async (t) => {
+  for (const [language, name] of Object.entries({ go: "election", node: "election", python: "lock" })) {
+    const [dir, run, there] = [temporaryDirectory(t), temporaryDirectory(t), temporaryDirectory(t)];
+    cpSync(join("workloads/apps", language), dir, {
+      recursive: true,
+      filter: (path) => !path.endsWith("node_modules"),
+    });
+    writeFileSync(join(dir, "own.yaml"), `module: go.etcd.io/etcd/client/v3\nlibraries: [etcd3, etcd3gw]\n`);
+    const written = readFileSync(join(dir, `${name}.yaml`), "utf8").replace("files: [", "files: [own.yaml, ");
+    const { plan } = await loadPlanText(written, "plan", dir, { trust: true });
+    const app = plan.apps?.[0] as App;
+    fileWithholder(app, plan, {})();
+    const lines = filesNamedBy(app).flatMap(({ path }) => readFileSync(path, "utf8").split("\n"));
+    const records = lines.map((text): AppRecord => ({ kind: "line", app: app.name, atNs: 0, instance: "a", text }));
+    assert.ok(withholdPrintedIn(records).some(({ value }) => value === "etcd3gw"));
+    cpSync("test/harness/report/released-run", run, { recursive: true });
+    writePlan(run, plan);
+    const text = await packRun(run, true, () => undefined);
+    assert.equal(parse(text)["x-supply"], undefined, language);
+    const unpacked = (await loadPlanText(text, "pack", there, { trust: true })).plan.apps?.[0] as App;
+    assert.deepEqual({ ...unpacked, dir }, app);
+    for (const { written, path } of filesNamedBy(app))
+      assert.equal(readFileSync(join(unpacked.dir, written), "utf8"), readFileSync(path, "utf8"), written);
+  }
 });

@@ -1,0 +1,68 @@
+/**
+ * The values of applications' .env and configuration files that the allow-list does not cover. A file may have
+ * thousands, such as the texts of errors to retry, so one is withheld only once an application has printed it.
+ */
+import { getOrAdd } from "../../base/get-or-add.ts";
+import { Matcher } from "./matcher.ts";
+import { DISTINCT_MIN_LENGTH, type Span } from "./spans.ts";
+import type { ScreenedValue } from "./supplied.ts";
+import { WithheldValues } from "./withheld.ts";
+
+const ENTRIES_MAX = 1_000_000;
+/** A file's value may be a password such as "Sesame". One in upper case is likelier a level, which each line has. */
+const WORDS = /^(?=.*[a-z])\w[\w ./:-]{4,}$/;
+/** Matches a key and what separates it from its value, as JSON, logfmt, Node, Python, Go and Ruby print them. */
+const KEY_BEFORE = /([\w.-]+)(?:\\*["'])?(?: ?(?:=>|[:=]) ?| )(?:\\*["'])?$/;
+const KEY_MAX_LENGTH = 100;
+
+/** What an application has printed of a value. With `before`, it is replaced only after that text, which is its key. */
+export interface PrintedValue {
+  readonly value: string;
+  readonly before?: string | undefined;
+}
+
+export class FileValues {
+  readonly #values = new WithheldValues(ENTRIES_MAX);
+  /** The values that are too short to be replaced without their keys. */
+  readonly #short = new Matcher();
+  readonly #keysOfShort = new Map<string, Set<string>>();
+
+  /** `published` has the texts that reports show anyway. Throws `RangeError` beyond `ENTRIES_MAX`. */
+  add({ value, name }: Pick<ScreenedValue, "value" | "name">, published: string): void {
+    const withheld = [{ text: value, start: 0 }];
+    this.#values.add({ value, name: "", position: "variable", path: ["apps"], withheld }, published);
+    if (WORDS.test(value) && !published.includes(value)) this.#values.addWord(value);
+    if (value.length >= DISTINCT_MIN_LENGTH || lettersOf(name) === "") return;
+    this.#short.add(value);
+    getOrAdd(this.#keysOfShort, value, () => new Set()).add(lettersOf(name));
+  }
+
+  /** Where an application's output has values. */
+  spansIn(output: string): readonly Span[] {
+    return this.#matchesIn(output).map(({ span }) => span);
+  }
+
+  printedIn(output: string): readonly PrintedValue[] {
+    return this.#matchesIn(output).map(({ span, before }) => ({ value: output.slice(...span), before }));
+  }
+
+  #matchesIn(output: string): readonly { readonly span: Span; readonly before?: string }[] {
+    const anywhere = [...this.#values.distinctiveSpansIn(output), ...this.#values.wordSpansIn(output)];
+    const afterKeys = this.#short.wholeSpansIn(output).flatMap((span) => {
+      const [start, end] = span;
+      if (/\w/.test(output[end] ?? "") || /\w/.test(output[start - 1] ?? "")) return [];
+      const [before, key = ""] = KEY_BEFORE.exec(output.slice(Math.max(0, start - KEY_MAX_LENGTH), start)) ?? [];
+      const keys = this.#keysOfShort.get(output.slice(start, end)) as ReadonlySet<string>;
+      const printed = lettersOf(key);
+      // A program prints DB_PIN as `dbPin`, or as `Pin` inside `DB`, and the `pin` of the section `db` as `db.pin`.
+      const isItsKey =
+        printed.length > 1 && keys.values().some((own) => own.endsWith(printed) || printed.endsWith(own));
+      return before !== undefined && isItsKey ? { span, before } : [];
+    });
+    return [...anywhere.map((span) => ({ span })), ...afterKeys];
+  }
+}
+
+function lettersOf(key: string): string {
+  return key.toLowerCase().replace(/[^a-z\d]/g, "");
+}
