@@ -105,6 +105,6 @@ nightlyTest("a violation arrives with its requests, in a smaller plan", (t) => {
 
 nightlyTest("an outage arrives with its errors, and the logs from its start", (t) => {
   const { evidence } = report(t, OUTAGE, 1, 1);
-  assert.match(evidence.outages[0], /put requests failed .*internal error/);
+  assert.match(evidence.outages[0], /\bput .*internal error/);
   assert.ok(evidence.logs.n1.length > 0);
 });

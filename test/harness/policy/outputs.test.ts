@@ -109,6 +109,10 @@ test("the head speaks of availability only in a pass that is about faults, or wh
     documentOf(note({ lacksPromise: true })),
   ];
   for (const document of qualified) assert.match(closingBlock(document), /Availability was/);
+  assert.match(
+    closingBlock(qualified[2]).replace(/\s+/g, " "),
+    /because the target file has no `availability\.mayLose`/,
+  );
   for (const document of [documentOf(note()), aboutFaults(documentOf(note(), WORSE))]) {
     assert.doesNotMatch(terminalText(document), /Availability was/);
     assert.match(terminalText(document, { verbose: true }), /Availability was/);

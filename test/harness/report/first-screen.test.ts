@@ -360,3 +360,8 @@ test("an inconclusive run begins with its reason and its remedy, and a note stan
   assert.doesNotMatch(header, /Most reads missed/);
   assert.match(sectionOf(page, "performance"), /Note: Most reads missed/);
 });
+
+test("a run whose member left a goroutine dump links to its log", async () => {
+  const events = [...PASSED.events, { atNs: 11 * S, kind: "goroutines-dumped", member: "n2" }];
+  assert.match(headerOf(await pageOf({ ...PASSED, events })), /goroutine dump at the end of <a href="logs\/n2\.log"/);
+});

@@ -66,7 +66,7 @@ nightlyTest("only the member that hangs is dumped, which adds no failure", { ski
   equal(code, 3, stdout + stderr);
   deepEqual(dumpedMembers(readEvents(folder())), ["n2"]);
   doesNotMatch(readFileSync(join(folder(), "logs", "n1.log"), "utf8"), /SIGQUIT/);
-  match(readFileSync(join(folder(), "report.html"), "utf8"), /goroutine dump at the end of <a href="logs\/n2\.log"/);
+  match(readFileSync(join(folder(), "report.html"), "utf8").split("</header>")[0], /<a href="logs\/n2\.log"/);
   equal((await faultline("check", folder())).code, 3);
   deepEqual(failuresIn(readVerdict(folder()).outcome.reasons), []);
   await faultline("pack", folder(), "--out", join(out, "pack.yaml"));

@@ -36,7 +36,8 @@ test("a run of a branch repeats its commit, and a run of a working tree says tha
   assert.equal(repeated.environment.build?.commit, commit);
   repository.write({ "etcdmain/a.go": "edited" });
   const ofTree = run("c", ofBranch.path, "--target", "etcd@git:store");
-  assert.doesNotMatch(repeated.stderr + ofTree.stderr, /has changed/);
+  const warning = /warning: .*(working tree|store#)/;
+  assert.doesNotMatch(repeated.stderr + ofTree.stderr, warning);
   repository.write({ "etcdmain/a.go": "edited again" });
-  assert.match(run("d", ofTree.path, "--trust").stderr, /warning: the working tree of store has changed since/);
+  assert.match(run("d", ofTree.path, "--trust").stderr, warning);
 });

@@ -6,6 +6,7 @@ import { formatTarget, readLaunchedTarget } from "../../../src/harness/plan/targ
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { loadPlanText } from "../../../src/harness/run/plan-file.ts";
 import { loadSuite } from "../../../src/harness/suite/load.ts";
+import { changeSinceTested } from "../../../src/harness/targets/source/tested.ts";
 import { KINDS, PLAN } from "./source-kinds.ts";
 
 test("source targets are written back as they were read, and malformed ones are explained", () => {
@@ -32,4 +33,13 @@ test("a source target that a file names needs consent, and loading the file does
   await load(upgrading, { target: "etcd", upgradeTo: source });
   const suite = `name: s\nbudget: 1h\ntargets: ["${source}"]\nplans: [short]`;
   await assert.rejects(loadSuite("-", { registry: BUILT_IN }, suite), /names the source target .* add --trust$/);
+});
+
+test("a working tree that has changed since the original run is named", () => {
+  const tested = { commit: "a".repeat(40), dirty: true, tree: "before" };
+  assert.equal(changeSinceTested({ repository: "store", tested }, tested), null);
+  assert.match(
+    changeSinceTested({ repository: "store", tested }, { ...tested, tree: "after" }),
+    /^the working tree of store has changed since the original run/,
+  );
 });

@@ -31,5 +31,5 @@ test("a page from the wrong revision is found in a history of format 3, by the r
 
   const file = join(folder, "epochs", "000001", "history.jsonl.gz");
   assert.match(gunzipSync(readFileSync(file)).toString(), /^\{"type":"history","version":3,.*"isEpoch":true/);
-  assert.match((await faultline("check", file)).stderr, /has only one epoch of a run/);
+  assert.match((await faultline("check", file)).stderr, /history\.jsonl\.gz .*\bepoch\b/);
 });

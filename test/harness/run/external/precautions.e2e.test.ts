@@ -42,11 +42,7 @@ for (const [kind, workers] of [...nightlyCases(["etcd", 1]), ["etcd-ts", 2]] as 
     assert.equal(verdict.outcome.status, "INCONCLUSIVE");
     assert.equal(verdict.outcome.reasons[0]?.cause, "near-quota");
     await client.kv.put({ key: "other", value: new Uint8Array(2 ** 20) });
-    await assert.rejects(runPlan({ phases: [WRITES] }, { quota: "1KB" }), {
-      name: "RunError",
-      kind: "environment",
-      message: /quota/,
-    });
+    await assert.rejects(runPlan({ phases: [WRITES] }, { quota: "1KB" }), /too little room/);
     assert.equal((await runPlan({ phases: [READS] }, { quota: "1KB" })).status, "PASS");
   });
 
@@ -69,7 +65,7 @@ test("a user with rights on one prefix passes, and a missing right is named", as
 
   const { outcome, checks } = (await runIn("team/")).verdict;
   assert.equal(outcome.status, "PASS");
-  assert.match(outcome.notes.find(({ waived }) => waived?.by === "default-check")?.summary ?? "", /team .* role root/);
+  assert.match(outcome.notes.find(({ waived }) => waived?.by === "default-check")?.summary ?? "", /team .*HashKV/);
   const listed = await runIn("team/", { checks: [...checks.map(({ check }) => check), "hashes"] });
   assert.deepEqual(
     listed.verdict.outcome.reasons.map(({ cause }) => cause),
@@ -78,7 +74,7 @@ test("a user with rights on one prefix passes, and a missing right is named", as
   const recipes = await runIn("team/", { recipes: { clients: 2, hold: "20ms" } });
   assert.notEqual(recipes.status, "FAIL", recipes.headline);
   assert.doesNotMatch(JSON.stringify(recipes.verdict.outcome.reasons), /denied|missing-right/i);
-  await assert.rejects(runIn("other/"), /user team may not read the keys under other\//);
-  await assert.rejects(runIn("shown/"), /user team may not write the keys under shown\//);
+  await assert.rejects(runIn("other/"), /team .*\bread\b.* other\//);
+  await assert.rejects(runIn("shown/"), /team .*\bwrite\b.* shown\//);
   assert.equal((await runIn("shown/", { phases: [READS] })).status, "PASS");
 });

@@ -153,3 +153,8 @@ test("a run without a failover gets a doubt, unless it has a better explanation"
   deepEqual(resultOf(2, { kind: "violation" }), [2, "no-failover"]);
   deepEqual(resultOf(3, { kind: "inconclusive", cause: "host-stall" }), [3, "host-stall"]);
 });
+
+test("a run without a failover names the promise", () => {
+  const { evidence } = withFailoverRequired({ exitCode: 0, evidence: [] }, { recoveryMs: 30_000, onlyWarns: true });
+  equal(evidence[0].summary, "No failover was checked, although the target file promises one within 30s");
+});

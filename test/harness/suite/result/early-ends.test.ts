@@ -71,7 +71,10 @@ test("waiver after-known-failure stops at a run that something else ended, and a
   const stopped = (cause: string, entry = CONVERGED) =>
     accept(entry, [{ atNs: 10e9, kind: "ended-early", cause }], ...evidence);
   assert.deepEqual(doubtsIn(stopped("violation")), ["check-threw", "first"]);
-  assert.match(stopped("violation")[0].summary, /the last 20\S* s of the load, the fault second, the final reads/);
+  assert.match(
+    stopped("violation")[0].summary,
+    /^Not tested because of a known failure: the last 20\S* s of the load, the fault second, the final reads/,
+  );
   for (const cause of ["limit", "threshold", "liveness"]) assert.equal(doubtsIn(stopped(cause)).length, 4);
   assert.equal(doubtsIn(stopped("violation", { check: "hashes" })).length, 4);
 });

@@ -9,6 +9,7 @@ import { capacityPlan } from "../../../../src/harness/bench/compare/load.ts";
 import { findBuild, runAlone } from "../../../../src/harness/bench/compare/qualify.ts";
 import type { Outcome } from "../../../../src/harness/model/outcome.ts";
 import { loadPlanFile } from "../../../../src/harness/run/plan-file.ts";
+import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
 import { type CommandResult, faultline } from "../../../support/faultline.ts";
 import { nightlyTest } from "../../../support/nightly.ts";
 import { temporaryFolder } from "../../../support/resources.ts";
@@ -90,7 +91,7 @@ test("a new side that lacks more is refused by a suite and by fixed", async () =
   ]) {
     const { code, stderr } = await faultline(...words);
     equal(code, 64, stderr);
-    match(stderr, /old\.yaml.*\block\b/);
+    match(stderr, /\block\b/);
   }
   equal((await faultline("suite", suite, "--target", old, "--against", changed, "--list")).code, 0);
 });
@@ -117,7 +118,7 @@ test("an outage fails a store that has promised to serve, and is said to be unch
   );
   const silent = await runWith({});
   equal(silent.code, 0, silent.stdout + silent.stderr);
-  match(silent.stdout.replace(/\s+/g, " "), /not across a failover.*target file has no `availability\.mayLose`/);
+  match(silent.stdout.replace(/\s+/g, " "), /`availability\.mayLose`/);
 });
 
 test("a short delay of its clients excuses no outage of a store with a promise", async () => {
@@ -143,7 +144,9 @@ test("a suite's failover that the entry has shortened passes, and warns that it 
   // The kill comes halfway, so that the checks have reads even if the backend is not back before the load ends.
   const { code, output } = await failoverWith({ duration: "2s" }, { "faults.0.at": "45s" });
   equal(code, 0, output);
-  match(output, /No failover was checked, although the target file promises one within 30s/);
+  const [{ evidence }] = readSuiteHistory(OUT[1]).suiteRuns.at(-1).runs;
+  const warning = evidence.find(({ subject, kind }) => subject === "failover" && kind === "warning");
+  match(warning?.summary ?? output, /\b30s$/);
 });
 
 nightlyTest("a suite fails a store that promises a slow failover and has none", { timeout: 300_000 }, async () => {
