@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { cpus } from "node:os";
 import { join } from "node:path";
-import { qualifiersField } from "../model/qualifiers.ts";
+import { requalified } from "../model/qualifiers.ts";
 import type { MachineEnvironment } from "../model/samples.ts";
 import { usableCores } from "./cpu-limits.ts";
 
@@ -53,7 +53,7 @@ export function isInMemory(filesystem: string): boolean {
 
 export function storageEnvironment(filesystem: string, fsyncP99Ns: number | null): StorageEnvironment {
   const qualifiers = isInMemory(filesystem) ? [{ kind: "in-memory", filesystem } as const] : [];
-  return { filesystem, fsyncP99Ns, ...qualifiersField(qualifiers) };
+  return requalified({ filesystem, fsyncP99Ns }, qualifiers);
 }
 
 /**

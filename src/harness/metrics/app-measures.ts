@@ -41,8 +41,7 @@ const OF_APP = { subjects: ["application"], better: "lower", isTimed: true, only
 const OF_CALLS = {
   ...OF_APP,
   ...needing("command"),
-  whyIncomplete: (scope: Scope) => unseenText(scope) ?? silenceText(scope),
-  whyUnknown: hiddenText,
+  qualifiers: { "hidden-calls": hiddenText, "unseen-calls": missingCallsText },
   revision: 2,
   worstPeriods: (samples: Samples, app: string) => callPeriods(samples, app, true),
   chart: "calls",
@@ -60,7 +59,7 @@ export const APP_MEASURES: Readonly<Record<AppMeasureName, Measure>> = {
     better: "higher",
     aggregation: "rate",
     // The rate is what shows a silence.
-    whyIncomplete: unseenText,
+    qualifiers: { ...OF_CALLS.qualifiers, "unseen-calls": unseenText },
     read: ({ app }) => app && { value: app.perSecond, samples: total(app, "ok") },
   },
   "call-errors": {
@@ -104,12 +103,7 @@ export const APP_MEASURES: Readonly<Record<AppMeasureName, Measure>> = {
       const value = Math.max(...app.instances.map(({ outage }) => outage.ns));
       return value === 0 && callsIn(app) === 0 ? undefined : { value, samples: callsIn(app) };
     },
-    whyLowerBound: (scope) =>
-      unendedText(scope, "outage", "had not recovered") ??
-      unseenText(scope) ??
-      silenceText(scope) ??
-      // The value is then the rest of an earlier wait, or that of cancelled calls. No success has ended it.
-      (scope.app && callsIn(scope.app) === 0 ? NO_CALL : null),
+    qualifiers: { ...OF_CALLS.qualifiers, "lower-bound": shortOutageText },
     whyNoValue: () => NO_CALL,
     isEpisode: true,
     worstPeriods: callPeriods,
@@ -130,7 +124,7 @@ export const APP_MEASURES: Readonly<Record<AppMeasureName, Measure>> = {
       if (app?.hasChanges !== true && lagsNs.every((ns) => ns === 0)) return undefined;
       return { value: Math.max(...lagsNs), samples: lagsNs.length };
     },
-    whyLowerBound: (scope) => unendedText(scope, "lag", "had not caught up") ?? partialLagText(scope),
+    qualifiers: { "lower-bound": (scope) => unendedText(scope, "lag", "had not caught up") ?? partialLagText(scope) },
     whyNoValue: (scope) => partialLagText(scope) ?? "no key under `view.prefix` changed (see `view.writes`)",
     isEpisode: true,
     worstPeriods: viewLagPeriods,
@@ -165,15 +159,7 @@ function callLatency(measure: "p50" | "p99" | "max", label: string): Measure {
     aggregation: "percentile",
     chart: "latency",
     read: ({ app }) => app && { value: app.latency.latenciesNs[measure], samples: app.latency.count },
-    whyLowerBound({ app }) {
-      if (app === undefined) return null;
-      const { count, unanswered } = app.latency;
-      // An unanswered call might have taken longer than any other.
-      if (unanswered > 0 && rankOf(percentileOf(measure) ?? 100, count) > count - unanswered)
-        return `${plural(unanswered, "call")} got no response`;
-      const errors = total(app, "errors");
-      return errors > callsIn(app) / 2 ? `${formatCount(errors)} of ${plural(callsIn(app), "call")} failed` : null;
-    },
+    qualifiers: { ...OF_CALLS.qualifiers, "lower-bound": (scope) => failedCallsText(scope, measure) },
     whyNoValue: ({ app }) =>
       `too few samples (${formatCount(app?.latency.count ?? 0)} of ${formatCount(samplesNeeded(measure))})`,
   };
@@ -185,6 +171,26 @@ function total({ instances }: AppIntervalSummary, outcome: "ok" | "errors"): num
 
 function callsIn(app: AppIntervalSummary): number {
   return total(app, "ok") + total(app, "errors");
+}
+
+function failedCallsText({ app }: Scope, measure: string): string | null {
+  if (app === undefined) return null;
+  const { count, unanswered } = app.latency;
+  // An unanswered call might have taken longer than any other.
+  if (unanswered > 0 && rankOf(percentileOf(measure) ?? 100, count) > count - unanswered)
+    return `${plural(unanswered, "call")} got no response`;
+  const errors = total(app, "errors");
+  return errors > callsIn(app) / 2 ? `${formatCount(errors)} of ${plural(callsIn(app), "call")} failed` : null;
+}
+
+function shortOutageText(scope: Scope): string | null {
+  // Without any call, the value is the rest of an earlier wait, or that of cancelled calls. No success has ended it.
+  const noCall = scope.app && callsIn(scope.app) === 0 ? NO_CALL : null;
+  return unendedText(scope, "outage", "had not recovered") ?? missingCallsText(scope) ?? noCall;
+}
+
+export function missingCallsText(scope: Scope): string | null {
+  return unseenText(scope) ?? silenceText(scope);
 }
 
 function unseenText({ app }: Scope): string | null {

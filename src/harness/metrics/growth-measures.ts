@@ -14,8 +14,7 @@ const GROWTH = {
   only: "run",
   read: readGrowth,
   isPlanned: ({ phases }: PlannedScope) => phases.some(canShowGrowth),
-  // A soak that is shortened for a trial stays valid: its thresholds on growth become inconclusive, not errors.
-  whyMissing: GROWTH_NEEDS,
+  whyNoValue: () => GROWTH_NEEDS,
 } as const;
 
 export const GROWTH_ROWS: Readonly<Record<GrowthMeasure | "memory-rise", Measure>> = {
@@ -27,7 +26,7 @@ export const GROWTH_ROWS: Readonly<Record<GrowthMeasure | "memory-rise", Measure
       "The rise per hour of the resident set of the member in which it is steepest, or of faultline itself. It is fitted between restarts, after a warm-up.",
     unit: "bytes-per-hour",
     subjects: ["member", "harness"],
-    whyLowerBound: unreadMemoryText,
+    qualifiers: { "unreported-member": unreadMemoryText },
     scraped: "without-os",
     chart: "server-memory",
   },
@@ -40,7 +39,7 @@ export const GROWTH_ROWS: Readonly<Record<GrowthMeasure | "memory-rise", Measure
     // A healthy heap wanders by tens of megabytes.
     floor: 0.2,
     read: readMemoryRise,
-    whyLowerBound: unreadMemoryText,
+    qualifiers: { "unreported-member": unreadMemoryText },
     scraped: "without-os",
     chart: "server-memory",
   },
@@ -50,7 +49,7 @@ export const GROWTH_ROWS: Readonly<Record<GrowthMeasure | "memory-rise", Measure
     shortLabel: "open files",
     definition: "The steepest rise per hour of any member's open file descriptors, which include its sockets.",
     unit: "count-per-hour",
-    whyLowerBound: unscrapedText,
+    qualifiers: { "unreported-member": unscrapedText },
     scraped: "always",
     chart: "server-files",
   },
@@ -60,7 +59,7 @@ export const GROWTH_ROWS: Readonly<Record<GrowthMeasure | "memory-rise", Measure
     shortLabel: "watchers",
     definition: "The steepest rise per hour of the number of watchers that any member reported.",
     unit: "count-per-hour",
-    whyLowerBound: unscrapedText,
+    qualifiers: { "unreported-member": unscrapedText },
     isEtcdGauge: true,
     scraped: "always",
     chart: "server-watchers",
@@ -72,7 +71,7 @@ export const GROWTH_ROWS: Readonly<Record<GrowthMeasure | "memory-rise", Measure
     definition:
       "The steepest rise per hour of the bytes in use in any member's database, at the lowest point of each compaction cycle. Without compactions, every reading counts.",
     unit: "bytes-per-hour",
-    whyLowerBound: unscrapedText,
+    qualifiers: { "unreported-member": unscrapedText },
     isEtcdGauge: true,
     scraped: "always",
     chart: "server-database",

@@ -208,7 +208,8 @@ function inAllForms(pooled: readonly PlannedScope[], plan: MeasuredPlan): Readon
     .flatMap((scope) => sides.map((place) => ({ ...scope, place })));
   return metricsIn(
     [...pooled, ...byPlace, ...bySide],
-    (row, scope) => row.whyMissing !== undefined || isPlanned(row, scope),
+    // A soak that is shortened for a trial stays valid: its thresholds on growth become inconclusive, not errors.
+    (row, scope) => row.isGrowth === true || isPlanned(row, scope),
   );
 }
 

@@ -1,7 +1,7 @@
 /** Decides whether something other than the store limited the metrics of an interval. */
 import { sum } from "../../base/sum.ts";
-import type { EnvironmentQualifier, Saturation } from "../model/qualifiers.ts";
-import type { Environment, HostStall, IntervalSummary, Samples } from "../model/samples.ts";
+import type { Qualified, Qualifier, Saturation } from "../model/qualifiers.ts";
+import type { HostStall, IntervalSummary, Samples } from "../model/samples.ts";
 import type { Span } from "./intervals.ts";
 import { SpanSet } from "./span-set.ts";
 
@@ -14,12 +14,16 @@ const STALLED_SHARE_MIN = 0.01;
 /** The cores that the load generator must have used to be blamed while CPU was short. */
 const GENERATOR_CORES_MIN = 0.5;
 
-export function saturationsOf({ qualifiers = [] }: Pick<Environment, "qualifiers">): readonly Saturation[] {
-  return qualifiers.filter((one) => one.kind === "generator-saturated");
+export function saturationsOf({ qualifiers = [] }: Qualified): readonly Saturation[] {
+  return qualifiers.filter(isOfPhase);
+}
+
+function isOfPhase(qualifier: Qualifier): qualifier is Saturation {
+  return qualifier.kind === "generator-saturated" && qualifier.phase !== undefined;
 }
 
 /** Whether the load generator was the bottleneck in any of these phases, for whatever cause. */
-export function wasSaturated(phases: readonly string[], environment: Pick<Environment, "qualifiers">): boolean {
+export function wasSaturated(phases: readonly string[], environment: Qualified): boolean {
   return saturationsOf(environment).some(({ phase }) => phases.includes(phase));
 }
 
@@ -28,8 +32,7 @@ export function withSaturationCauses(samples: Samples): Samples {
   const { environment } = samples;
   if (environment.qualifiers === undefined) return samples;
   const qualifiers = environment.qualifiers.map(
-    (one): EnvironmentQualifier =>
-      one.kind === "generator-saturated" && lackedCpu(one.phase, samples) ? { ...one, lackedCpu: true } : one,
+    (one): Qualifier => (isOfPhase(one) && lackedCpu(one.phase, samples) ? { ...one, lackedCpu: true } : one),
   );
   return { ...samples, environment: { ...environment, qualifiers } };
 }

@@ -1,11 +1,19 @@
-/** Says why the true value of one of the store's measures may be higher than the one that a run has read. */
+/** Says why the true value of a measure may be higher than the one that a run has read. */
 
 import { sum } from "../../base/sum.ts";
 import { formatDuration, plural } from "../model/format.ts";
 import { percentileOf } from "../model/metric.ts";
+import { rowOf } from "../model/qualifier-kinds.ts";
+import type { DoubtKind } from "../model/qualifiers.ts";
 import { lacksEarlierHeals, type Samples } from "../model/samples.ts";
-import type { UpperLimit } from "./measure.ts";
+import type { Measure, UpperLimit } from "./measure.ts";
 import type { Scope } from "./scopes.ts";
+
+/** Whether the measure finds a reason why its true value may be higher, whatever the limit. */
+export function isLowerBound({ qualifiers = {} }: Measure, scope: Scope): boolean {
+  const doubts = Object.entries(qualifiers).filter(([, reasonIn]) => reasonIn(scope) !== null);
+  return doubts.some(([kind]) => rowOf({ kind: kind as DoubtKind }).voids === "upper-pass");
+}
 
 /** A watch latency covers only the events that arrived. */
 export function missingEventsText(scope: Scope, threshold?: UpperLimit): string | null {
@@ -39,10 +47,13 @@ export function unfinishedText({ what, population }: Scope): string | null {
   return `the slowest ${what} was cut short after ${formatDuration(unfinishedNs)}`;
 }
 
-/** An outage may have been cut short. One that reaches the limit may also hide in an idle gap. */
-export function outageText({ what, outage }: Scope, threshold?: UpperLimit): string | null {
+export function unendedOutageText({ outage }: Scope): string | null {
   if (outage?.isUnended) return "the outage had not ended when the load did";
-  if (outage?.isUntilHeal) return "the outage lasted until the heal";
+  return outage?.isUntilHeal ? "the outage lasted until the heal" : null;
+}
+
+/** No request shows whether the store served during an idle gap, so an outage that exceeds the limit may hide in it. */
+export function idleGapText({ what, outage }: Scope, threshold?: UpperLimit): string | null {
   if (threshold === undefined || outage?.idleNs === undefined || threshold.isMetBy(outage.idleNs)) return null;
   const requests = what === "request" ? "requests" : `${what} requests`;
   return `an idle gap of ${formatDuration(outage.idleNs)} between ${requests} could hide a longer one`;

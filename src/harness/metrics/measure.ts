@@ -5,6 +5,7 @@
 
 import type { MetricName, MetricUnit } from "../model/metric.ts";
 import type { Phase, Plan } from "../model/plan.ts";
+import type { DoubtKind } from "../model/qualifiers.ts";
 import type { Samples } from "../model/samples.ts";
 import type { Span } from "./intervals.ts";
 import type { Batch, Reading } from "./readings.ts";
@@ -20,7 +21,7 @@ export interface PlannedScope extends Omit<MetricName, "measure"> {
   readonly hasFaults: boolean;
 }
 
-/** A threshold that the value which was read has met. */
+/** The threshold that a value is compared with. */
 export interface UpperLimit {
   /** The last part of the metric's name. */
   readonly measure: string;
@@ -99,27 +100,21 @@ export interface Measure {
   readonly worstPeriods?: (samples: Samples, what: string) => readonly Span[];
   /** The ID of the chart that shows it on a run's page. That of an application's measure follows `app-NAME-`. */
   readonly chart?: string;
+  /**
+   * For each kind of doubt that its value can have, the reason why it has that doubt in this scope, or null. A doubt
+   * that matters only for some limits is stated only for a `threshold` with such a limit. The first one counts.
+   */
+  readonly qualifiers?: { readonly [Kind in DoubtKind]?: (scope: Scope, threshold?: UpperLimit) => string | null };
+  /** Why the scope has no value, as the `reason` of a threshold's result. */
+  readonly whyNoValue?: (scope: Scope) => string;
   /** What a sentence gives as the cause of a missing value, if the threshold's result has no reason of its own. */
   readonly ifUnmeasured?: string;
-  /**
-   * Why the true value may be higher than the one that was read, and so meets no upper limit; otherwise null. A doubt
-   * that matters only for some limits is stated only for a `threshold` with such a limit.
-   */
-  readonly whyLowerBound?: (scope: Scope, threshold?: UpperLimit) => string | null;
-  /** Why the value covers only a part of what happened, and so meets no limit of either kind; otherwise null. */
-  readonly whyIncomplete?: (scope: Scope) => string | null;
-  /** Why the true value may lie on either side of the one that was read, which so misses no limit; otherwise null. */
-  readonly whyUnknown?: (scope: Scope) => string | null;
-  /** Why the scope has no value, for a threshold's result. */
-  readonly whyNoValue?: (scope: Scope) => string;
   /** Whether a plan has the measure. Default: if the subject occurs in a measured phase. */
   readonly isPlanned?: (scope: PlannedScope) => boolean;
   /** What `isPlanned` asks of a plan, for the message that refuses a threshold. */
   readonly needs?: string;
   /** Why these spans, timed from the start of the load, cannot have a value; null if they can. */
   readonly whyTooShort?: (spans: readonly Span[]) => string | null;
-  /** If set, any plan may have a threshold on it, which is inconclusive for this reason if there is no value. */
-  readonly whyMissing?: string;
   /** Which of several runs decides a threshold: the worst, if a single event sets the value. Default: median. */
   readonly overRuns?: "median" | "worst";
   /** Values below this are noise, and count as equal when runs are compared. Default: the floor of its unit. */

@@ -17,9 +17,10 @@ import { GROWTH_ROWS } from "./growth-measures.ts";
 import { scheduledTime } from "./intervals.ts";
 import {
   catchUpText,
+  idleGapText,
   missingEventsText,
-  outageText,
   recoveryText,
+  unendedOutageText,
   unfinishedText,
   unreadMemoryText,
   unscrapedText,
@@ -107,7 +108,7 @@ const LATENCY = {
   read: readLatency,
   worstPeriods: slowestPeriods,
   chart: "latency",
-  whyLowerBound: missingEventsText,
+  qualifiers: { "lower-bound": missingEventsText },
 } as const;
 const OF_CLUSTER = { subjects: ["cluster"], better: "lower", overRuns: "worst" } as const;
 const TERMS = {
@@ -206,7 +207,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     ...LATENCY,
     label: "max",
     definition: "The latency of the slowest successful request.",
-    whyLowerBound: (scope, threshold) => missingEventsText(scope, threshold) ?? unfinishedText(scope),
+    qualifiers: { "lower-bound": (scope, threshold) => missingEventsText(scope, threshold) ?? unfinishedText(scope) },
     aggregation: "maximum",
     overRuns: "worst",
     isWait: true,
@@ -228,7 +229,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     countsRefusals: true,
     isPlanned: ({ phases }) => phases.some(({ loop }) => loop.kind === "open"),
     read: ({ outage }) => outage && { value: outage.ns, samples: outage.requests },
-    whyLowerBound: outageText,
+    qualifiers: { "unended-outage": unendedOutageText, "idle-gap": idleGapText },
     // One failed request among sparse ones makes a whole gap an outage.
     floor: 100e6,
     worstPeriods: outagePeriods,
@@ -297,7 +298,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     definition: "The largest database file that any member reported, which includes old revisions and free pages.",
     isEtcdGauge: true,
     read: ({ interval }) => ({ value: interval?.dbBytes }),
-    whyLowerBound: unscrapedText,
+    qualifiers: { "unreported-member": unscrapedText },
     scraped: "always",
     chart: "server-database",
   },
@@ -312,7 +313,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
       if (place !== undefined) return { value: peakBytes };
       return interval?.memory && { value: interval.memory.peakBytes, samples: interval.memory.readings };
     },
-    whyLowerBound: unreadMemoryText,
+    qualifiers: { "unreported-member": unreadMemoryText },
     scraped: "without-os",
     readBatch: ({ residentBytes }) => residentBytes(),
     // The resident set is steady within a run, but its level depends on when the garbage collector grew the heap.
@@ -345,7 +346,9 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     isEtcdGauge: true,
     scraped: "always",
     read: ({ run }) => ({ value: run.leaderOverlap?.durationNs }),
-    whyLowerBound: ({ run }) => (run.leaderOverlap?.isCoarse ? "the members' roles were recorded too rarely" : null),
+    qualifiers: {
+      "lower-bound": ({ run }) => (run.leaderOverlap?.isCoarse ? "the members' roles were recorded too rarely" : null),
+    },
     ifUnmeasured: "it needs every member to report its role",
   },
   "lease-overrun": {
@@ -355,7 +358,9 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     definition:
       "The longest time after its TTL at which a lease that was never renewed was still found alive. It needs the abandoned leases of the workload `leases`.",
     read: ({ run }) => ({ value: run.leaseOverrun?.durationNs }),
-    whyLowerBound: ({ run }) => (run.leaseOverrun?.isUnended ? "an overdue lease was never seen to expire" : null),
+    qualifiers: {
+      "lower-bound": ({ run }) => (run.leaseOverrun?.isUnended ? "an overdue lease was never seen to expire" : null),
+    },
     ifUnmeasured: "no abandoned lease could be queried after its TTL",
   },
   "lost-leases": {
@@ -366,10 +371,12 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     unit: "count",
     aggregation: "sum",
     read: ({ run }) => ({ value: run.lostLeases?.count }),
-    whyLowerBound: ({ run: { lostLeases } }) =>
-      lostLeases?.unanswered === undefined
-        ? null
-        : `the keepalives of ${plural(lostLeases.unanswered, "lease")} were still failing after a whole TTL`,
+    qualifiers: {
+      "lower-bound": ({ run: { lostLeases } }) =>
+        lostLeases?.unanswered === undefined
+          ? null
+          : `the keepalives of ${plural(lostLeases.unanswered, "lease")} were still failing after a whole TTL`,
+    },
     ifUnmeasured: "no keepalive was sent",
   },
   "catch-up": {
@@ -383,7 +390,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     isPlanned: ({ plan }) => plan.faults.length > 0,
     needs: "a fault",
     read: ({ run }) => ({ value: run.catchUp?.durationNs }),
-    whyLowerBound: catchUpText,
+    qualifiers: { "lower-bound": catchUpText },
     ifUnmeasured: "no member was seen to catch up between a heal and the end of the load",
   },
   recovery: {
@@ -398,7 +405,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     only: "run",
     isPlanned: ({ plan }) => plan.faults.length > 0,
     read: ({ run }) => ({ value: run.recoveryNs }),
-    whyLowerBound: recoveryText,
+    qualifiers: { "lower-bound": recoveryText },
     countsRefusals: true,
     ifUnmeasured: "it needs every fault to heal, and every member to serve again",
   },

@@ -3,9 +3,10 @@
 import { assert } from "../../base/assert.ts";
 import { joinMetricName, type Metric } from "../model/metric.ts";
 import type { Plan } from "../model/plan.ts";
-import { metricFields } from "../model/qualifier-texts.ts";
-import type { ValueQualifier } from "../model/qualifiers.ts";
+import { metricFields } from "../model/qualifier-fields.ts";
+import type { Qualifier } from "../model/qualifiers.ts";
 import type { Samples } from "../model/samples.ts";
+import { isLowerBound } from "./lower-bounds.ts";
 import type { Measure } from "./measure.ts";
 import { measureOf, measuresOf } from "./measures.ts";
 import { type Scope, type Staleness, scopesOf } from "./scopes.ts";
@@ -44,8 +45,8 @@ function metricsIn(scope: Scope, timeoutNs?: number): Metric[] {
     if (value === undefined) return [];
     // No stall has made a perfect value worse.
     const isPerfect = value === 0 && better === "lower";
-    const qualifiers: ValueQualifier[] = qualifier === undefined ? [] : [qualifier];
-    if (row.whyLowerBound?.(scope)) qualifiers.push({ kind: "lower-bound" });
+    const qualifiers: Qualifier[] = qualifier === undefined ? [] : [qualifier];
+    if (isLowerBound(row, scope)) qualifiers.push({ kind: "lower-bound" });
     if (!isPerfect) qualifiers.push(...stallQualifiers(row, scope));
     const name = joinMetricName({ ...scope, measure });
     return [{ name, value, unit, samples, better, ...(interval && { interval }), ...metricFields(qualifiers) }];
@@ -55,7 +56,7 @@ function metricsIn(scope: Scope, timeoutNs?: number): Metric[] {
 function stallQualifiers(
   { isTimed, isLatency, only }: Measure,
   { run, interval, population }: Scope,
-): readonly ValueQualifier[] {
+): readonly Qualifier[] {
   if (!isTimed) return [];
   const { stalledNs = 0, durationNs = 0 } = interval ?? {};
   if (stalledNs > durationNs / 2) return [{ kind: "host-stall", isMostOfInterval: true }];

@@ -3,7 +3,7 @@
 import { sum } from "../../base/sum.ts";
 import { riseShare } from "../model/growth.ts";
 import { type Metric, WHOLE_RUN } from "../model/metric.ts";
-import type { ValueQualifier } from "../model/qualifiers.ts";
+import type { Qualifier } from "../model/qualifiers.ts";
 import type { BucketSummary } from "../model/samples.ts";
 import { saturationsOf, usedAllCores } from "./limits.ts";
 import { latenciesOf } from "./percentiles.ts";
@@ -13,7 +13,7 @@ import { latencyWithTimeouts } from "./timeouts.ts";
 /** A measure's value in one scope. `samples` is 1 by default. */
 export interface Reading extends Partial<Pick<Metric, "samples" | "interval">> {
   readonly value: number | undefined;
-  readonly qualifier?: ValueQualifier | undefined;
+  readonly qualifier?: Qualifier | undefined;
 }
 
 /** One subject's requests in consecutive buckets of a run's timeline, and what the members used meanwhile. */
@@ -71,7 +71,7 @@ export function readLatency({ population, interval }: Scope, measure: string, ti
 }
 
 /** Stalls of the host are no caveat, because thresholds and series already account for them. */
-function limitOf(interval: Scope["interval"]): ValueQualifier | undefined {
+function limitOf(interval: Scope["interval"]): Qualifier | undefined {
   if (interval === undefined) return undefined;
   if (usedAllCores(interval)) return { kind: "all-cores" };
   return interval.warmingRatio === undefined ? undefined : { kind: "warming-up" };

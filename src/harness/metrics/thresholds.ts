@@ -4,7 +4,7 @@ import { durationError, parseDurationMs } from "../../base/duration.ts";
 import { getOrAdd } from "../../base/get-or-add.ts";
 import { nearest } from "../../base/nearest.ts";
 import { sum } from "../../base/sum.ts";
-import { cpuLimitOf, type ReachedCpuLimit, reachedCpuLimit } from "../model/cores.ts";
+import { cpuLimitOf, reachedCpuLimit } from "../model/cores.ts";
 import { formatCount } from "../model/format.ts";
 import {
   HEALTHY,
@@ -22,6 +22,8 @@ import {
   WHOLE_RUN,
 } from "../model/metric.ts";
 import type { Plan } from "../model/plan.ts";
+import { hasRule, rowOf } from "../model/qualifier-kinds.ts";
+import { type DoubtKind, type Qualifier, requalified, withQualifiers } from "../model/qualifiers.ts";
 import type { Samples } from "../model/samples.ts";
 import { isSide, SIDES } from "../model/sides.ts";
 import type { Threshold, ThresholdResult } from "../model/threshold.ts";
@@ -43,6 +45,7 @@ const PER_HOUR = /^\+?(.*\S)\s*\/\s*h(?:our)?$/;
 const SLOPE_EXAMPLES = { "bytes-per-hour": "20MB/h", "count-per-hour": "10/h", "ns-per-hour": "1ms/h" } as const;
 const SUGGESTIONS_MAX = 3;
 const LISTED_MAX = 12;
+const ONLY_IN_STALLS = { kind: "only-in-stalls" } as const;
 
 /** The unit of each metric that a plan's run can produce, by name. */
 type KnownMetrics = ReadonlyMap<string, MetricUnit>;
@@ -295,29 +298,26 @@ export function evaluateRunThresholds(
   const places = (samples.total?.places ?? []).map(({ name }) => name);
   const { scopes, metrics } = underThresholdNames(places, scopesOf(samples), metricsOf(samples, staleness));
   const results = evaluateThresholds(thresholds, metrics).map((plain, i): ThresholdResult => {
-    const { isLatency, whyMissing, whyNoValue } = measureOf(plain.figure) ?? {};
     const scope = scopeOf(plain.figure, scopes);
     const absent = scope === undefined && plain.value === null ? whyNoPlace(plain.figure, places) : null;
     if (absent !== null) return { ...plain, reason: absent };
+    const { isLatency, whyNoValue } = measureOf(plain.figure) ?? {};
     const population = scope?.population;
     if (isLatency && population !== undefined) {
       const result = evaluateLatency(thresholds[i] as Threshold, population);
-      return isMissedOnlyInStalls(result, population) ? { ...result, onlyInStalls: true } : result;
+      return isMissedOnlyInStalls(result, population) ? { ...result, qualifiers: [ONLY_IN_STALLS] } : result;
     }
     if (isMissedOnlyInThrottling(plain, population))
-      return { ...plain, onlyInStalls: true, ...limitBehindStalls(samples) };
+      return { ...plain, qualifiers: [ONLY_IN_STALLS, ...limitBehindStalls(samples)] };
     if (plain.verdict === "missed" && isBeyondTiming(plain, scope)) return { ...plain, beyondTiming: true };
     if (plain.value === null && needsMissingMetrics(plain.figure, samples)) {
       const reason = `/metrics failed on ${listText((samples.withoutMetrics ?? []).map((name) => `member ${name}`))}`;
-      return { ...plain, reason, lacksMetrics: true };
+      return { ...plain, reason, qualifiers: [{ kind: "no-metrics" }] };
     }
-    const reason = plain.value === null ? (whyMissing ?? (scope && whyNoValue?.(scope))) : undefined;
+    const reason = plain.value === null ? scope && whyNoValue?.(scope) : undefined;
     return reason === undefined ? plain : { ...plain, reason };
   });
-  return results.map((result) => ({
-    ...withLowerBound(withIncomplete(result, scopes), scopes),
-    ...coverageOf(result, samples),
-  }));
+  return results.map((result) => withCoverage(withDoubt(result, scopes), samples));
 }
 
 /** A run's scopes and metrics, with each of its `places` named as a threshold names it. */
@@ -358,21 +358,22 @@ function scopeOf(metric: string, scopes: readonly Scope[]): Scope | undefined {
     .find((scope) => scope.what === what && scope.place === place && scope.where === where);
 }
 
-/** What was seen cannot meet a limit for the time that was not seen. It can miss one, unless the value is unknown. */
-function withIncomplete(result: ThresholdResult, scopes: readonly Scope[]): ThresholdResult {
-  const scope = scopeOf(result.figure, scopes);
+/** Leaves the result undecided if its measure finds a doubt that voids such a result. */
+function withDoubt(result: ThresholdResult, scopes: readonly Scope[]): ThresholdResult {
+  const { figure, verdict, comparison } = result;
+  const scope = scopeOf(figure, scopes);
   if (scope === undefined) return result;
-  const { whyUnknown, whyIncomplete } = measureOf(result.figure) ?? {};
-  const unknown = whyUnknown?.(scope) ?? null;
-  const reason = unknown ?? (result.verdict === "missed" ? null : (whyIncomplete?.(scope) ?? null));
-  if (reason === null) return result;
-  return {
-    ...result,
-    verdict: "inconclusive",
-    reason,
-    isIncomplete: true,
-    ...(unknown !== null && { hidesCalls: true }),
-  };
+  const { measure = "" } = splitMetricName(figure) ?? {};
+  const isUpperPass = verdict === "met" && comparison.startsWith("<");
+  const isVoided = { all: true, "all-but-miss": verdict !== "missed", "upper-pass": isUpperPass };
+  for (const [kind, reasonIn] of Object.entries(measureOf(figure)?.qualifiers ?? {})) {
+    const doubt = { kind: kind as DoubtKind };
+    const { voids } = rowOf(doubt);
+    const reason = reasonIn(scope, { measure, isMetBy: (value) => meetsThreshold(result, value) });
+    if (reason !== null && voids && isVoided[voids])
+      return withQualifiers({ ...result, verdict: "inconclusive", reason }, [doubt]);
+  }
+  return result;
 }
 
 /** Whether the metric is read from the members' /metrics, which some of them did not serve. */
@@ -380,24 +381,6 @@ function needsMissingMetrics(name: string, { withoutMetrics, total }: Samples): 
   if (withoutMetrics === undefined || splitMetricName(name)?.what === "harness") return false;
   const scraped = measureOf(name)?.scraped;
   return scraped === "always" || (scraped === "without-os" && total?.memory === undefined);
-}
-
-/** A lower bound can miss an upper limit, but not meet it. */
-function withLowerBound(result: ThresholdResult, scopes: readonly Scope[]): ThresholdResult {
-  const scope = scopeOf(result.figure, scopes);
-  if (scope === undefined || result.verdict !== "met" || result.comparison.startsWith(">")) return result;
-  const row = measureOf(result.figure);
-  const { measure = "" } = splitMetricName(result.figure) ?? {};
-  const reason = row?.whyLowerBound?.(scope, { measure, isMetBy: (value) => meetsThreshold(result, value) }) ?? null;
-  if (reason === null) return result;
-  const isSparse = row?.isOutage === true && row.whyLowerBound?.(scope) === null;
-  return {
-    ...result,
-    verdict: "inconclusive",
-    reason,
-    ...(isSparse ? { isSparse } : { isLowerBound: true }),
-    ...(scope.subject === "member" && row?.scraped !== undefined && { lacksMetrics: true }),
-  };
 }
 
 /** A stall only adds latency, so it explains no miss of a lower limit. */
@@ -409,10 +392,10 @@ function isMissedOnlyInStalls(result: ThresholdResult, { latency: { outsideStall
 }
 
 /** Empty if others took the CPU before the run reached a limit, so that a higher one would not help. */
-function limitBehindStalls({ starvation = [], cpuSaturation = [], environment }: Samples): Partial<ReachedCpuLimit> {
+function limitBehindStalls({ starvation = [], cpuSaturation = [], environment }: Samples): readonly Qualifier[] {
   const isThrottled = starvation.some(({ cause }) => cause === "throttling");
   const isAtLimit = cpuSaturation.length > 0 && cpuLimitOf(environment) !== null;
-  return isThrottled || isAtLimit ? reachedCpuLimit(environment) : {};
+  return isThrottled || isAtLimit ? [reachedCpuLimit(environment)] : [];
 }
 
 /** Throttling only lowers a throughput, so it explains no miss of an upper limit. */
@@ -424,50 +407,39 @@ function isMissedOnlyInThrottling(result: ThresholdResult, population: Populatio
 }
 
 /** Says if the threshold's interval has less time than its name suggests. */
-function coverageOf(
-  { figure, samples }: ThresholdResult,
-  { stretches = [], healthy, openLoop, total }: Samples,
-): Pick<ThresholdResult, "partial" | "reason"> {
+function withCoverage(result: ThresholdResult, { stretches = [], healthy, openLoop, total }: Samples): ThresholdResult {
+  const { figure, samples } = result;
   const parts = splitMetricName(figure);
   const own = stretches.find(({ name }) => name === parts?.where);
   if (parts?.where === HEALTHY && own === undefined && healthy === undefined)
-    return { reason: "no open-loop time was measured outside faults and their recovery" };
+    return { ...result, reason: "no open-loop time was measured outside faults and their recovery" };
   const named = parts?.where === OPEN_LOOP ? (openLoop ?? own) : own;
   const interval = parts?.where === WHOLE_RUN ? total : named;
   if (isSide(parts?.place) && samples === 0 && interval !== undefined && interval.sides === undefined)
-    return { reason: "there were no sides, because the faults hit all members or none" };
+    return { ...result, reason: "there were no sides, because the faults hit all members or none" };
   const ofPhase = stretches.filter(({ phase }) => phase === own?.phase);
   if (parts === null || own === undefined || own !== ofPhase[0] || own.faults.length > 0 || ofPhase.length === 1)
-    return {};
+    return result;
   const hasClosedLoop = stretches.some(({ loop }) => loop === "closed");
   const widest = own.loop === "open" && openLoop !== undefined && hasClosedLoop ? OPEN_LOOP : WHOLE_RUN;
   const instead = joinMetricName({
     ...parts,
     where: own.loop === "open" && (healthy?.durationNs ?? 0) > own.durationNs ? HEALTHY : widest,
   });
-  return { partial: { coveredNs: own.durationNs, phaseNs: sum(ofPhase.map(({ durationNs }) => durationNs)), instead } };
+  const phaseNs = sum(ofPhase.map(({ durationNs }) => durationNs));
+  return withQualifiers(result, [{ kind: "before-faults", coveredNs: own.durationNs, phaseNs, instead }]);
 }
 
 /** Evaluates a threshold on the median or the worst of the runs that decided it, as its measure says. */
 export function evaluateOverRuns(threshold: Threshold, runs: readonly ThresholdResult[]): ThresholdResult {
-  const {
-    onlyInStalls: _ofOneRun,
-    cpuLimit: _ofThatRun,
-    isCpuLimitHidden: _ofThatLimit,
-    ...result
-  } = combineRuns(threshold, runs);
-  const unexplained = combineRuns(
-    threshold,
-    runs.filter(({ onlyInStalls }) => !onlyInStalls),
-  );
-  if (result.verdict !== "missed" || unexplained.verdict === "missed") return result;
-  const { cpuLimit, isCpuLimitHidden } = runs.find((run) => run.cpuLimit !== undefined) ?? {};
-  return {
-    ...result,
-    onlyInStalls: true,
-    ...(cpuLimit !== undefined && { cpuLimit }),
-    ...(isCpuLimitHidden && { isCpuLimitHidden }),
-  };
+  const isExcuse = (qualifier: Qualifier): boolean => rowOf(qualifier).overRuns === "excuses";
+  const result = combineRuns(threshold, runs);
+  const unexcused = runs.filter(({ qualifiers }) => !qualifiers?.some(isExcuse));
+  const isExcused = result.verdict === "missed" && combineRuns(threshold, unexcused).verdict !== "missed";
+  const excuses = isExcused ? runs.flatMap(({ qualifiers = [] }) => qualifiers.filter(isExcuse)) : [];
+  // Each run measures a hidden CPU limit anew, so only the first excuse of each kind is kept.
+  const firsts = excuses.filter((one) => one === excuses.find(({ kind }) => kind === one.kind));
+  return requalified(result, [...firsts, ...(result.qualifiers ?? []).filter((one) => !isExcuse(one))]);
 }
 
 function combineRuns(threshold: Threshold, runs: readonly ThresholdResult[]): ThresholdResult {
@@ -481,9 +453,8 @@ function combineRuns(threshold: Threshold, runs: readonly ThresholdResult[]): Th
   const value = overRuns === "worst" ? worst : median(values);
   if (!Number.isFinite(value)) return decided[values.indexOf(value)] as ThresholdResult;
   const verdict = meetsThreshold(threshold, value) ? "met" : "missed";
-  // A run whose value was cut short may have been the worst.
-  const bounded = runs.find(({ isLowerBound }) => isLowerBound);
-  if (verdict === "met" && overRuns === "worst" && bounded !== undefined) return bounded;
+  const blocking = runs.find((run) => hasRule(run, "overRuns", "blocks"));
+  if (verdict === "met" && overRuns === "worst" && blocking !== undefined) return blocking;
   return { ...threshold, verdict, value, unit: first.unit, samples: values.length };
 }
 

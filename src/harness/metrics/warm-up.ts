@@ -2,7 +2,7 @@
 import { partitionPoint } from "../../base/partition-point.ts";
 import { sum } from "../../base/sum.ts";
 import type { RunEvent } from "../model/events.ts";
-import type { EnvironmentQualifier } from "../model/qualifiers.ts";
+import type { Qualifier } from "../model/qualifiers.ts";
 import type { IntervalSummary, Samples } from "../model/samples.ts";
 import type { ServerSamples } from "../model/server.ts";
 import { type Interval, lengthOf, type Span } from "./intervals.ts";
@@ -114,7 +114,7 @@ export class WarmUp {
 }
 
 /** One qualifier for each measured interval that was still warming up. */
-export function warmingQualifiers({ stretches = [] }: Pick<Samples, "stretches">): readonly EnvironmentQualifier[] {
+export function warmingQualifiers({ stretches = [] }: Pick<Samples, "stretches">): readonly Qualifier[] {
   return stretches.flatMap(({ name, warmingRatio }) =>
     warmingRatio === undefined ? [] : { kind: "warming-up", interval: name, cpuRatio: warmingRatio },
   );

@@ -1,6 +1,8 @@
 /** Describes a host's cores, and the limit that a cpuset or a CPU quota puts on them. */
+import type { OfKind } from "./qualifiers.ts";
 import type { MachineEnvironment } from "./samples.ts";
 
+export type CpuLimit = OfKind<"cpu-limit">;
 type Cores = Pick<MachineEnvironment, "cores" | "usableCores">;
 
 /** The usable cores if they are fewer than the host has. Null without a limit, and in runs of earlier versions. */
@@ -8,25 +10,20 @@ export function cpuLimitOf({ cores, usableCores = cores }: Cores): number | null
   return usableCores < cores ? usableCores : null;
 }
 
-/** The limit that held a run back, in the fields that results have for it. */
-export interface ReachedCpuLimit {
-  readonly cpuLimit: number;
-  /** Set if faultline could not see the quota, so that `cpuLimit` is only what the run received. */
-  readonly isCpuLimitHidden?: true;
-}
-
 /** The limit that a run was up against whenever it was throttled, or had no CPU left. */
-export function reachedCpuLimit(host: Cores & Pick<MachineEnvironment, "hiddenCpuLimit">): ReachedCpuLimit {
+export function reachedCpuLimit(host: Cores & Pick<MachineEnvironment, "hiddenCpuLimit">): CpuLimit {
   const { cores, usableCores = cores, hiddenCpuLimit } = host;
-  return hiddenCpuLimit === undefined
-    ? { cpuLimit: usableCores }
-    : { cpuLimit: hiddenCpuLimit, isCpuLimitHidden: true };
+  return {
+    kind: "cpu-limit",
+    cores: hiddenCpuLimit ?? usableCores,
+    ...(hiddenCpuLimit !== undefined && { isHidden: true }),
+  };
 }
 
 /** Such as "the host's CPU limit of 0.25 cores", or "a hidden CPU limit of about 0.24 cores". */
-export function cpuLimitText(limit: number, isHidden = false): string {
-  const cores = `${formatCores(limit)} ${limit === 1 ? "core" : "cores"}`;
-  return isHidden ? `a hidden CPU limit of about ${cores}` : `the host's CPU limit of ${cores}`;
+export function cpuLimitText({ cores, isHidden }: Omit<CpuLimit, "kind">): string {
+  const size = `${formatCores(cores)} ${cores === 1 ? "core" : "cores"}`;
+  return isHidden ? `a hidden CPU limit of about ${size}` : `the host's CPU limit of ${size}`;
 }
 
 /** Such as "8 cores", or "8 cores, 1.5 usable". */

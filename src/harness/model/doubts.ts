@@ -60,10 +60,6 @@ export function slowPatternText({ app, key, pattern }: Readonly<Record<"app" | "
 /** Why a run that left no verdict cannot pass. */
 export const KILLED = "the run was killed or did not finish";
 
-/** Replaces the advice of `lower-bound` for an outage that the heal or the end of the load cut short. */
-export const OUTAGE_ADVICE =
-  "Make the fault last longer than the threshold's limit, and the load outlast the fault. If those members cannot serve during the fault, as an isolated one cannot, set the threshold on the other side, or limit the time after the heal with `request.run.recovery`.";
-
 /** The advice for a lower bound of anything but an outage. */
 export const CUT_SHORT_ADVICE =
   "For a watch latency, remove whatever cancels watches, such as compactions. Otherwise, let the load go on for longer after the last fault.";
@@ -257,9 +253,5 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
     advice: "Run `faultline check reports/RUN`, or repeat the run.",
   },
 };
-
-/** Replaces the advice of `too-few-samples` if the samples would have come from /metrics. */
-export const NO_METRICS_ADVICE =
-  "The metric is read from each member's `/metrics`, which k3s and RKE2, for example, do not serve on the client port. Make the store serve it, or remove the threshold.";
 
 export const DOUBT_CAUSES: readonly DoubtCause[] = Object.keys(DOUBTS) as DoubtCause[];

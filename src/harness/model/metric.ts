@@ -1,5 +1,5 @@
 /** Metrics: the numbers of a run, and the grammar of their names. */
-import type { ValueQualifier } from "./qualifiers.ts";
+import type { Qualifier } from "./qualifiers.ts";
 
 /** One number of a run, under a stable name: thresholds, comparisons and trends refer to it. */
 export interface Metric {
@@ -19,7 +19,7 @@ export interface Metric {
   readonly samples: number;
   readonly better: "lower" | "higher";
   /** Why the value may describe the load generator or the host, not the store. It is shown wherever the value is. */
-  readonly qualifiers?: readonly ValueQualifier[];
+  readonly qualifiers?: readonly Qualifier[];
   /** `qualifiers` as one text. */
   readonly caveat?: string;
 }

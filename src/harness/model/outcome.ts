@@ -3,7 +3,6 @@
  * INCONCLUSIVE. A pass needs evidence for everything that was expected; the absence of a failure is not enough.
  */
 
-import type { CaveatName } from "./caveats.ts";
 import type { AvailabilityCoverage } from "./coverage.ts";
 import type { DoubtCause } from "./doubts.ts";
 import type { ErrorClass } from "./etcd-errors.ts";
@@ -11,7 +10,7 @@ import type { StopSignal } from "./events.ts";
 import { EXIT, type Prerequisite, SIGNAL_EXITS } from "./exit.ts";
 import { distinctFailures, type Failure, isLogged } from "./failure.ts";
 import { byHarm, type Harm } from "./harm.ts";
-import type { ValueQualifier } from "./qualifiers.ts";
+import type { NoteKind, Qualifier } from "./qualifiers.ts";
 
 export type Status = "PASS" | "FAIL" | "INCONCLUSIVE";
 
@@ -156,12 +155,10 @@ export type Evidence = Classification & {
   readonly coverage?: AvailabilityCoverage;
   /** For a doubt or an error of the environment: what to do about it, as Markdown, in place of the general advice. */
   readonly advice?: string;
-  /** For a warning: it is to be expected in this run, so it is displayed only with the details. */
-  readonly isRemark?: true;
-  /** For a warning: it is about the measurement, so it is displayed as this caveat. */
-  readonly asCaveat?: CaveatName;
-  /** What qualifies the value of a threshold. The summary does not state it. */
-  readonly qualifiers?: readonly ValueQualifier[];
+  /** What qualifies the value of a threshold, or makes a warning a caveat or a remark. */
+  readonly qualifiers?: readonly Qualifier[];
+  /** For a warning that is displayed as a caveat: its qualifier, repeated for scripts. */
+  readonly asCaveat?: Exclude<NoteKind, "limited-by-cpu"> | "cpu-limit";
   /** Set by `waive`: the waiver, the kind that it lowered, and the number of occurrences (default: 1). */
   readonly waived?: { readonly by: WaiverName; readonly kind: EvidenceKind; readonly count?: number };
 };

@@ -8,7 +8,7 @@ import type { Episodes } from "./episodes.ts";
 import type { Growth } from "./growth.ts";
 import type { OperationClass } from "./operations.ts";
 import type { NetworkPath } from "./proxies.ts";
-import type { EnvironmentQualifier } from "./qualifiers.ts";
+import type { Qualifier } from "./qualifiers.ts";
 import type { RestoreCost } from "./restore.ts";
 import type { Side } from "./sides.ts";
 import { WORKLOAD_SUBJECTS, type WorkloadSubject } from "./timings.ts";
@@ -424,7 +424,7 @@ export interface MachineEnvironment {
   /** The p99 fsync latency, measured in the data directory before the run. */
   readonly fsyncP99Ns: number | null;
   /** The circumstances that qualify the run. Absent if there are none. */
-  readonly qualifiers?: readonly EnvironmentQualifier[];
+  readonly qualifiers?: readonly Qualifier[];
 }
 
 export interface Environment extends MachineEnvironment {

@@ -9,7 +9,7 @@ import type { MetricUnit } from "./metric.ts";
 import type { BisectCommands, CommitLog, Onset, SlowerFunction, SuiteBisection } from "./onset.ts";
 import { type Evidence, leadingReason, type Outcome } from "./outcome.ts";
 import type { NetworkPath } from "./proxies.ts";
-import type { ValueQualifier } from "./qualifiers.ts";
+import type { Qualifier } from "./qualifiers.ts";
 import type { Threshold } from "./threshold.ts";
 
 /**
@@ -352,7 +352,7 @@ export interface SuiteMetric {
   /** The origin of the tested release, unless it was built from source or is an image. It too has its own series. */
   readonly origin?: BuildOrigin;
   /** These two are as in `Metric`. */
-  readonly qualifiers?: readonly ValueQualifier[];
+  readonly qualifiers?: readonly Qualifier[];
   readonly caveat?: string;
 }
 

@@ -1,6 +1,8 @@
 /** Pass/fail criteria on a run's metrics, and their results. */
+
 import type { MetricUnit } from "./metric.ts";
 import type { Status } from "./outcome.ts";
+import type { Qualifier } from "./qualifiers.ts";
 
 /** A limit on one metric, such as `put.steady.p99 < 50ms`. */
 export interface Threshold {
@@ -26,24 +28,12 @@ export interface ThresholdResult extends Threshold {
   readonly reason?: string;
   /** Set on a miss that a slow host cannot explain: the measure is not timed, or its untimed part misses the limit. */
   readonly beyondTiming?: true;
-  /** Set on a miss that stalls explain: too few requests outside them missed a latency, or the run was throttled. */
+  /** Why the result is undecided, excused or narrower than its name suggests. Those of its metric are not repeated. */
+  readonly qualifiers?: readonly Qualifier[];
+  /** These three repeat the qualifiers `only-in-stalls` and `cpu-limit` for scripts. */
   readonly onlyInStalls?: true;
-  /** The host's CPU limit in cores, if its throttling explains a missed throughput. */
   readonly cpuLimit?: number;
-  /** Set besides if faultline could not see the quota, so that `cpuLimit` is only what the run received. */
   readonly isCpuLimitHidden?: true;
-  /** Set if `value` is within an upper limit, but the true value may be higher. */
-  readonly isLowerBound?: true;
-  /** Set if an outage is within an upper limit, but an idle gap between two requests is not. */
-  readonly isSparse?: true;
-  /** Set if some calls of the metric's application may not have been seen. */
-  readonly isIncomplete?: true;
-  /** Set besides if the reason is that the gateway could not read them, or was bypassed. */
-  readonly hidesCalls?: true;
-  /** Set if there is no value, or only a lower bound, because a member's /metrics could not be read. */
-  readonly lacksMetrics?: true;
-  /** Set if the metric names a phase, and so covers only its part before the first fault. `instead` covers more. */
-  readonly partial?: { readonly coveredNs: number; readonly phaseNs: number; readonly instead: string };
 }
 
 /** The status that is displayed for each stored threshold verdict. */

@@ -2,13 +2,15 @@
  * The doubt of a check that also has findings. Beside a failure it is a remark, because a warning would read as a doubt
  * about that failure. Once the findings are accepted, it is a warning: the check may have missed another violation.
  */
+
 import { about, type Evidence, failuresIn, sourceName } from "../model/outcome.ts";
+import { REMARK, requalified } from "../model/qualifiers.ts";
 import type { CheckResult } from "../model/verdict.ts";
 
 export function doubtBesideFindings({ check, verdict, doubt }: CheckResult): readonly Evidence[] {
   if (verdict !== "invalid" || doubt === undefined) return [];
   const summary = `Apart from its findings, the check ${check} is inconclusive (${doubt.cause}): ${doubt.text}`;
-  return [{ ...about("check", check), kind: "warning", isRemark: true, cause: doubt.cause, summary }];
+  return [{ ...about("check", check), kind: "warning", ...REMARK, cause: doubt.cause, summary }];
 }
 
 /** Turns each such remark into a warning if a violation of its check has been waived. */
@@ -18,7 +20,6 @@ export function withDoubtsOfAccepted(evidence: readonly Evidence[]): readonly Ev
   return evidence.map((one) => {
     const isDoubt = one.kind === "warning" && one.cause !== undefined && one.waived === undefined;
     if (!isDoubt || !checks.some((check) => check === sourceName(one, "check"))) return one;
-    const { isRemark: _isRemark, ...warning } = one;
-    return warning;
+    return requalified(one, []);
   });
 }

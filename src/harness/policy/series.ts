@@ -1,8 +1,10 @@
 /** The one rule for how many inconclusive runs a series may contain, and of which causes. */
+
 import { addCoverage, coverageText } from "../model/coverage.ts";
 import { plural } from "../model/format.ts";
 import { byHarm } from "../model/harm.ts";
 import { type Evidence, failuresIn, harmOf, statusOf, withPrefix } from "../model/outcome.ts";
+import { hasRule } from "../model/qualifier-kinds.ts";
 import { WAIVER_LIMITS, waive } from "./waivers.ts";
 
 /** The waivers that apply to a series. One without any, such as `run --repeat`, needs every run to be conclusive. */
@@ -41,9 +43,11 @@ export function evaluateSeries(waiver: SeriesWaiver, given: readonly SeriesRun[]
   const masked = countRuns(given.filter((run) => run.isMasked === true && !isInconclusive(run)));
   const limit = WAIVER_LIMITS.inconclusiveRuns[waiver];
   const isWithinLimit = inconclusive <= ("oneIn" in limit ? (total - masked) / limit.oneIn : limit.count);
+  // Other seeds say nothing about a failure that may hide in this run.
+  const stands = (evidence: Evidence): boolean => waiver === "unlucky-seeds" && hasRule(evidence, "overRuns", "blocks");
   const waived = (run: SeriesRun): SeriesRun => ({
     ...run,
-    evidence: run.evidence.map((evidence) => waive(waiver, evidence, run.times)),
+    evidence: run.evidence.map((evidence) => (stands(evidence) ? evidence : waive(waiver, evidence, run.times))),
   });
   const runs = isWithinLimit ? given.map(waived) : given;
   return { runs, total, inconclusive, masked, isWithinLimit, isConclusive: !runs.some(isInconclusive) };

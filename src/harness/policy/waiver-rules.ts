@@ -244,7 +244,10 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
   "unlucky-seeds": {
     condition:
       "A run was inconclusive, but the same plan was conclusive with other seeds. The waiver applies where faultline chooses the number of runs: for the plans under a suite's key `search`, in the command `fixed`, and for the thresholds of the command `compare`. It does not apply to `run --repeat` or `run --vary`, where every run that you ask for must be conclusive.",
-    limits: [inconclusiveShare(inconclusiveRuns["unlucky-seeds"])],
+    limits: [
+      inconclusiveShare(inconclusiveRuns["unlucky-seeds"]),
+      "It does not cover a threshold on `outage` if a longer one may hide in an idle gap of that run.",
+    ],
   },
   "generated-plans": {
     condition: "A run was inconclusive, and `hunt` or `shrink` had generated its plan.",

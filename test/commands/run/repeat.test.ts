@@ -107,7 +107,13 @@ test("the metrics of the runs precede the outcome", () => {
 
 test("the limits of the runs follow their metrics", () => {
   const repeated = { outcome: result(0).verdict.outcome, runs: [], violations: {} };
-  const shown = repeatResult("p", 2, repeated, [], [[{ name: "the host", evidence: "frozen for 3.0 s" }], []]);
+  const shown = repeatResult(
+    "p",
+    2,
+    repeated,
+    [],
+    [[{ name: "the host", kind: "host-stall", evidence: "frozen for 3.0 s" }], []],
+  );
   assert.match(terminalText(shown), /^ {2}Caveat: The store may be faster than measured, because the host stalled\./m);
   assert.match(terminalText(shown, { verbose: true }), /^Limited by the host in 1 of 2 runs\.$/m);
 });

@@ -105,7 +105,7 @@ test("a threshold that is waived for the race detector is not shown as met", () 
   const passed = VERDICTS["a pass"];
   const [met] = passed.thresholds;
   const [missed] = VERDICTS["a missed threshold"].thresholds;
-  const textOf = (results): string => terminalText(runDocument(gate(passed, results, undefined, [], true)));
+  const textOf = (results): string => terminalText(runDocument(gate(passed, results, () => ({ isSlowed: true }))));
   assert.match(textOf([missed]), /^waived +The .* the race detector/m);
   assert.doesNotMatch(textOf([missed]), /^met /m);
   assert.match(textOf([met, met, met, met, missed]), /^met +4 of 5 thresholds\nwaived /m);
@@ -118,7 +118,12 @@ test("the closing block says why a fault could not be verified", () => {
 
 test("--verbose does not recommend itself", () => {
   const checks = [failedCheck("linearizable", [STALE_READ])];
-  const caveats = [caveatOf("before-faults", "put p50: it covers only the first.")];
+  const caveats = [
+    caveatOf(
+      { kind: "before-faults", coveredNs: 1, phaseNs: 2, instead: "put.run.p50" },
+      "put p50: it covers only the first.",
+    ),
+  ];
   const document = { ...checkDocument(verdictOf({ checks }), null), caveats };
   assert.match(terminalText(document), /--verbose has the details.*`--verbose` lists every finding/s);
   assert.doesNotMatch(terminalText(document, { verbose: true }), /--verbose/);

@@ -178,7 +178,7 @@ test("a threshold that needs /metrics says that the member does not serve it", a
     (await place.run(...flags, ...gating([...needing, ...others]), "--json").ended).stdout,
   );
   assert.deepEqual(
-    verdict.thresholds.map(({ lacksMetrics = false }) => lacksMetrics),
+    verdict.thresholds.map(({ qualifiers = [] }) => qualifiers.some(({ kind }) => kind === "no-metrics")),
     [true, true, true, false, false],
   );
 });

@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { faultlineVersion } from "../../../src/harness/host/package.ts";
-import { qualifiedText } from "../../../src/harness/model/qualifier-texts.ts";
+import { qualifiedText } from "../../../src/harness/model/qualifier-kinds.ts";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
 import { Faultline, faultline, Workspace } from "../../support/faultline.ts";
 import { assertShows, reasonsOf } from "../../support/shown.ts";

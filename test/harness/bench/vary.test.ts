@@ -182,9 +182,10 @@ test("the caveat of one run marks the mean, and is explained", () => {
   const measured = { name: METRIC, value: 2e6, unit: "ns", better: "lower" } as const;
   const metrics = summarize([METRIC], [[[measured], [{ ...measured, qualifiers: [{ kind: "lower-bound" }] }]]]);
   assert.match(JSON.stringify(repeatTable(metrics)), /"~2.00 ms"/);
-  assert.deepEqual(metricCaveats(metrics), [
-    { name: "lower-bound", effect: "A value is only a lower bound", detail: "put.run.mean: a lower bound." },
-  ]);
+  assert.deepEqual(
+    metricCaveats(metrics).map(({ kind, effect, cause, detail }) => [kind, effect, cause, detail]),
+    [["lower-bound", "A value is only a lower bound", undefined, "put.run.mean: a lower bound."]],
+  );
 });
 
 test("the last screen names a limit once, and --verbose counts the runs that it affected", async () => {

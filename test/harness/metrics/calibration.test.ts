@@ -11,7 +11,7 @@ import { knownMetrics } from "../../../src/harness/metrics/known.ts";
 import { MEASURES, type MeasureName, measureOf } from "../../../src/harness/metrics/measures.ts";
 import { samplesOf } from "../../../src/harness/metrics/samples.ts";
 import { evaluateRunThresholds, readThresholds } from "../../../src/harness/metrics/thresholds.ts";
-import { warningText } from "../../../src/harness/model/qualifier-texts.ts";
+import { rowOf } from "../../../src/harness/model/qualifier-kinds.ts";
 import { applicationImpacts } from "../../../src/harness/report/text/impact/applications.ts";
 import { worstPlaceTexts } from "../../../src/harness/report/text/places.ts";
 import { gate } from "../../../src/harness/run/evaluate/gate.ts";
@@ -327,7 +327,7 @@ test("a threshold's line in the terminal has the caveat of its own metric", () =
   const results = evaluateRunThresholds(thresholds, samples, verdict);
   const text = terminalText(
     checkDocument(
-      gate(verdictOf({}), results, () => false, [...metrics.values()]),
+      gate(verdictOf({}), results, ({ figure }) => ({ qualifiers: metrics.get(figure)?.qualifiers })),
       null,
     ),
     { verbose: true },
@@ -341,7 +341,7 @@ test("a cold interval has no warm CPU, and a warning if its cost is still fallin
   const { samples, metrics } = simulate(scenario);
   assert.equal(metrics.has("request.steady.warm-cpu"), false);
   assert.match(
-    samples.environment.qualifiers.map(warningText).join(),
+    samples.environment.qualifiers.map((one) => rowOf(one).text).join(),
     /^steady was still warming up: a request took 2.0 times[^,]*$/,
   );
   assert.deepEqual(simulate(warmingUp(0.24)).samples.environment.qualifiers, undefined);

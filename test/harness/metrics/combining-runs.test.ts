@@ -13,7 +13,7 @@ few samples       | warning     | few*   | few   | fail | warning    | few*   | 
 lower bound       | bound*      | bound* | bound | fail | bound      | bound  | bound | fail
 unended outage    | bound*      | bound* | bound | fail | bound      | bound  | bound | fail
 unreported member | bound*      | bound* | bound | fail | bound      | bound  | bound | fail
-idle gap          | warning     | few*   | few   | fail | warning    | few*   | few   | fail
+idle gap          | few*        | few*   | few   | fail | few        | few    | few   | fail
 unseen calls      | bound*      | bound* | bound | fail | bound*     | bound* | bound | fail
 hidden calls      | bound*      | bound* | bound | fail | bound*     | bound* | bound | fail
 no metrics        | warning     | few*   | few   | fail | warning    | few*   | few   | fail
@@ -29,7 +29,7 @@ few samples       | few     | warning       | warning         | warning       | 
 lower bound       | bound   | bound         | bound           | bound         | inconclusive | undecided
 unended outage    | bound   | bound         | bound           | bound         | inconclusive | undecided
 unreported member | bound   | bound         | bound           | bound         | inconclusive | undecided
-idle gap          | few     | warning       | warning         | warning       | inconclusive | undecided
+idle gap          | few     | few           | warning         | warning       | inconclusive | undecided
 unseen calls      | bound   | bound         | bound           | bound         | inconclusive | undecided
 hidden calls      | bound   | bound         | bound           | bound         | inconclusive | undecided
 no metrics        | few     | warning       | warning         | warning       | inconclusive | undecided

@@ -116,7 +116,7 @@ test("a threshold that sees only part of its phase says which, and names the alt
   assert.match(qualifiedSummary(evidence), /only the first 10.0 s of its phase's 30.0 s, .* use put\.healthy\.p90$/);
   for (const where of ["healthy", "cut", "after-cut"]) {
     const result = gated(SLOW_FOR_GOOD, `put.${where}.p90 < 100ms`);
-    assert.deepEqual([result.verdict, result.partial], ["missed", undefined]);
+    assert.deepEqual([result.verdict, result.qualifiers], ["missed", undefined]);
   }
 });
 
@@ -133,5 +133,5 @@ test("a threshold on healthy cannot pass without healthy time, or in an interrup
 
 test("healthy is no alternative to a phase's name if it covers no more", () => {
   const unhealed = { atNs: 11e9, kind: "fault-injected", fault: "other", members: [], description: "" } as const;
-  assert.equal(gated({ events: [unhealed] }, "put.steady.p50 < 1s").partial.instead, "put.run.p50");
+  assert.equal(gated({ events: [unhealed] }, "put.steady.p50 < 1s").qualifiers[0].instead, "put.run.p50");
 });

@@ -72,7 +72,7 @@ test("several runs miss a threshold only if those that no stall explains do", ()
   const threshold = { text: "", figure: "put.run.max", comparison: "<", limit: 10 } as const;
   const met = { ...threshold, verdict: "met", value: 1, unit: "ns", samples: 1 } as const;
   const missed = { ...met, verdict: "missed", value: 20 } as const;
-  const stalled = { ...missed, value: null, onlyInStalls: true } as const;
+  const stalled = { ...missed, value: null, qualifiers: [{ kind: "only-in-stalls" }] } as const;
   assert.equal(concludeThreshold(evaluateOverRuns(threshold, [met, stalled])).evidence.cause, "host-stall");
   assert.equal(concludeThreshold(evaluateOverRuns(threshold, [stalled, missed])).result.verdict, "missed");
 });

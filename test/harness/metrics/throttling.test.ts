@@ -128,7 +128,10 @@ test("a hidden quota excuses no more than a visible one, and the caveat of a fai
 test("several runs keep the limit's name, unless one that was not throttled misses too", () => {
   const threshold = { text: "", figure: "put.run.throughput", comparison: ">", limit: 10 } as const;
   const missed = { ...threshold, verdict: "missed", value: 5, unit: "per-second", samples: 1 } as const;
-  const throttled = { ...missed, onlyInStalls: true, cpuLimit: 0.25 } as const;
+  const throttled = {
+    ...missed,
+    qualifiers: [{ kind: "only-in-stalls" }, { kind: "cpu-limit", cores: 0.25 }],
+  } as const;
   const resultOf = (...runs) => concludeThreshold(evaluateOverRuns(threshold, runs)).result;
   assert.equal(resultOf(throttled, throttled).reason, `${LIMIT} throttled the run`);
   assert.equal(resultOf(throttled, missed).verdict, "missed");

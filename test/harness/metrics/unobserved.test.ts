@@ -186,7 +186,7 @@ for (const [name, row] of OF_STORE)
 
     const answer = CUT_SHORT[name];
     assert.ok(answer !== undefined, "every measure must say how its observation can be cut short, or why it cannot");
-    assert.equal(typeof answer === "string", (row.whyLowerBound ?? row.whyIncomplete ?? row.whyUnknown) === undefined);
+    assert.equal(typeof answer === "string", row.qualifiers === undefined);
     if (typeof answer === "string") return;
     const [figure, samples, reason] = answer;
     const result = resultOf(figure, samples);

@@ -151,7 +151,7 @@ test("thresholds that a stall left undecided are not called waived, and name the
     value: 9e6,
     unit: "ns",
     samples: 99,
-    onlyInStalls: true,
+    qualifiers: [{ kind: "only-in-stalls" }],
   };
   const liveness = ["puts", "reads"].map((what) =>
     waive("stalled-host", { ...OUTAGE, summary: `The host stalled, and ${what} hung` }),

@@ -6,7 +6,7 @@ import { capacityDocument } from "../../../src/harness/bench/capacity/report/doc
 import { amendVerdict } from "../../../src/harness/checks/verdict.ts";
 import { storageEnvironment } from "../../../src/harness/host/environment.ts";
 import { decideOutcome, evidenceOfPart, headlineOf, withPrefix } from "../../../src/harness/model/outcome.ts";
-import { qualifierText, warningText } from "../../../src/harness/model/qualifier-texts.ts";
+import { rowOf } from "../../../src/harness/model/qualifier-kinds.ts";
 import { evaluateSeries } from "../../../src/harness/policy/series.ts";
 import { waive } from "../../../src/harness/policy/waivers.ts";
 import { junitOf } from "../../../src/harness/report/ci/junit.ts";
@@ -29,12 +29,12 @@ import { partitionedRun } from "./partitioned-run.ts";
 
 const STALLED = { kind: "host-stall", isMostOfInterval: false };
 const LATE = { kind: "generator-late" };
-const stalled = qualifierText(STALLED);
+const stalled = rowOf(STALLED).text;
 const PASSED = verdictOf({ checks: VERDICTS["a pass"].checks });
 const [MISSED] = VERDICTS["a missed threshold"].thresholds;
 const HEADLINE = "Threshold missed: put.steady.p50 < 5ms, measured: 6.01 ms (n = 480)";
 const SLOWED = "The store may be faster than measured";
-const QUALIFIED = gate(PASSED, [MISSED], () => false, [{ name: MISSED.figure, qualifiers: [LATE, STALLED] }]);
+const QUALIFIED = gate(PASSED, [MISSED], () => ({ qualifiers: [LATE, STALLED] }));
 
 test("the line says each cause once, however many values have it", () => {
   const caveats = valueCaveats([
@@ -83,7 +83,7 @@ test("a series moves the caveats of its runs' thresholds to its own line", () =>
 });
 
 test("a stall that leaves a threshold undecided is the reason, and no caveat", () => {
-  const verdict = gate(PASSED, [{ ...MISSED, onlyInStalls: true }]);
+  const verdict = gate(PASSED, [{ ...MISSED, qualifiers: [{ kind: "only-in-stalls" }, ...MISSED.qualifiers] }]);
   const head = headOf({ ...runDocument(verdict), caveats: valueCaveats([{ name: "a", qualifiers: [STALLED] }]) });
   assert.equal(head.sentence, `${HEADLINE}, but the host stalled`);
   assert.match(head.proof.join(), /too few samples missed the limit outside the host's stalls/);
@@ -98,7 +98,10 @@ test("a warning about the store keeps its own line, and one about the measuremen
   const head = headOf(runDocument(verdict, { ...samples, environment }));
   assert.deepEqual(head.warnings, [summary]);
   assert.equal(head.caveat, "Caveat: A disk would be slower, because the data was in memory.");
-  assert.deepEqual(head.caveatDetails, environment.qualifiers.map(warningText));
+  assert.deepEqual(
+    head.caveatDetails,
+    environment.qualifiers.map((one) => rowOf(one).text),
+  );
 });
 
 test("a capacity that was measured in memory says so as a caveat, also in the terminal", async () => {

@@ -350,7 +350,7 @@ test("an inconclusive run begins with its reason and its remedy, and a note stan
   const page = await pageOf({
     ...runWith(
       { ...ABOUT_RUN, kind: "inconclusive", cause: "fault-unverified", summary: "The kill had no effect" },
-      { ...ABOUT_RUN, kind: "warning", isRemark: true, summary: "Most reads missed" },
+      { ...ABOUT_RUN, kind: "warning", qualifiers: [{ kind: "remark" }], summary: "Most reads missed" },
     ),
     events: [...PASSED.events, unverified],
   });

@@ -37,8 +37,8 @@ test("a doubt's advice is the next step, unless there is a failure", () => {
 });
 
 test("the lower bounds of an outage and of a latency do not repeat each other's advice", () => {
-  const reasons = ["request.cut.outage", "watch.cut.p99"].map((figure) =>
-    thresholdEvidence({ figure, text: `${figure} < 1s`, verdict: "inconclusive", value: null, isLowerBound: true }),
+  const reasons = ["unended-outage", "lower-bound"].map((kind) =>
+    thresholdEvidence({ text: kind, verdict: "inconclusive", value: null, qualifiers: [{ kind }] }),
   );
   const texts = nextStepsOf(decideOutcome([], reasons)).map(({ text }) => text);
   assert.deepEqual(

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { warmingQualifiers } from "../../../src/harness/metrics/warm-up.ts";
 import { caveatOf } from "../../../src/harness/model/caveats.ts";
-import { warningText } from "../../../src/harness/model/qualifier-texts.ts";
-import { qualifiersField } from "../../../src/harness/model/qualifiers.ts";
+import { rowOf } from "../../../src/harness/model/qualifier-kinds.ts";
+import { requalified } from "../../../src/harness/model/qualifiers.ts";
 import { waive } from "../../../src/harness/policy/waivers.ts";
 import { environmentRemarks } from "../../../src/harness/report/text/environment.ts";
 import { isActionable } from "../../../src/harness/report/text/warnings.ts";
@@ -29,13 +29,13 @@ test("waived evidence is a warning only if it leaves something to do", () => {
 });
 
 test("warming up and a saturated generator are notes, data in memory is a caveat, and a kill is a warning", () => {
-  const environment = qualifiersField([
+  const environment = requalified({}, [
     { kind: "in-memory", filesystem: "tmpfs" },
     { kind: "killed" },
     { kind: "generator-saturated", phase: "capacity", busyPercent: 99 },
     ...warmingQualifiers({ stretches: [{ name: "steady", warmingRatio: 1.3 }] }),
   ]);
-  const [inMemory, killed, ...notes] = environment.qualifiers.map(warningText);
+  const [inMemory, killed, ...notes] = environment.qualifiers.map((one) => rowOf(one).text);
   assert.deepEqual(environmentRemarks(environment), {
     caveats: [caveatOf("in-memory", inMemory)],
     warnings: [killed],

@@ -33,7 +33,7 @@ export function verdictWith(
 ): Verdict {
   const metrics = Object.entries(seconds).map(([name, s]) => ({ name, value: s * 1e9, unit: "ns", samples: 9 }));
   const results = evaluateThresholds(readThresholds(plan).thresholds, metrics);
-  return gate(verdictOf(facts), results, () => isStalled, [], isSlowed);
+  return gate(verdictOf(facts), results, () => ({ isStalled, isSlowed }));
 }
 
 export function trialWith(...args: Parameters<typeof verdictWith>): Trial {

@@ -219,7 +219,7 @@ test("waiver race-detector stops at what is not a matter of time, and a plan may
   assert.equal(mayOverload("etcd@3.7.5+race\nclients: { mayOverload: false }"), false);
   const missed = { text: "< 1ms", figure: "put.a.p99", verdict: "missed", value: 9e6, unit: "ns", samples: 5000 };
   const statusOf = (result: object, isSlowed: boolean) =>
-    gate(verdictWith(), [result], () => false, [], isSlowed).outcome.status;
+    gate(verdictWith(), [result], () => ({ isSlowed })).outcome.status;
   assert.equal(statusOf(missed, true), "PASS");
   assert.equal(statusOf(missed, false), "FAIL");
   assert.equal(statusOf({ ...missed, beyondTiming: true }, true), "FAIL");

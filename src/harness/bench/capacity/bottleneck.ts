@@ -119,10 +119,10 @@ function hostText(step: RateStep, setting: Setting): string {
   const busy = formatPercent(Math.min(1, hostCores / setting.cores), 0);
   const steal = (stolenCores ?? 0) < 0.005 ? "" : `, and CPU steal took ${cores(Number(stolenCores))}`;
   const text = `other programs used ${cores(others)}${steal}; in all, the host's ${setting.cores} cores were ${busy} busy`;
-  const limit = setting.cpuLimit?.cores;
+  const limit = setting.cpuLimit;
   if (limit === undefined) return text;
-  const used = formatPercent(Math.min(1, limitedCores(step.resources, setting) / limit), 0);
-  return `${text}, and the run used ${used} of ${cpuLimitText(limit, setting.cpuLimit?.isHidden)}`;
+  const used = formatPercent(Math.min(1, limitedCores(step.resources, setting) / limit.cores), 0);
+  return `${text}, and the run used ${used} of ${cpuLimitText(limit)}`;
 }
 
 function cores(used: number): string {

@@ -2,12 +2,13 @@
 
 import { meetsThreshold } from "../../metrics/thresholds.ts";
 import type { Capacity, CapacityResult, RateStep } from "../../model/capacity.ts";
-import type { CaveatName } from "../../model/caveats.ts";
 import { cpuLimitText } from "../../model/cores.ts";
 import type { DoubtCause } from "../../model/doubts.ts";
 import type { StopSignal } from "../../model/events.ts";
 import { formatRate } from "../../model/format.ts";
 import { decideOutcome, type Evidence, headlineOf, interruptEvidence } from "../../model/outcome.ts";
+import { caveatNote } from "../../model/qualifier-fields.ts";
+import type { NoteKind } from "../../model/qualifiers.ts";
 import { roundTripWarning } from "../../model/round-trip-warning.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import { mergeEvidence } from "../../policy/series.ts";
@@ -178,15 +179,10 @@ function evidenceOfRequirement(result: ThresholdResult, capacity: Capacity): Evi
 
 /** One warning for each kind of doubt, however many searches it concerns. */
 function warningsOf(searches: readonly Capacity[]): readonly Evidence[] {
-  const warning = (
-    subject: string,
-    asCaveat: CaveatName,
-    applies: (one: Capacity) => boolean,
-    text: string,
-  ): Evidence[] => {
+  const warning = (subject: string, kind: NoteKind, applies: (one: Capacity) => boolean, text: string): Evidence[] => {
     const names = searches.filter((one) => one.rate !== null && applies(one)).map(searchName);
     const which = names.length > 3 ? `${names.length} of ${searches.length} searches` : names.join("; ");
-    return names.length === 0 ? [] : [{ subject, kind: "warning", summary: `${text} (${which})`, asCaveat }];
+    return names.length === 0 ? [] : [caveatNote(kind, subject, `${text} (${which})`)];
   };
   return [
     ...warning(
@@ -227,8 +223,8 @@ function cpuLimitWarningsOf(capacity: Capacity, { target, environment }: Searche
   const host = hostOf(environment, target.plan);
   const missed = capacity.steps.filter(({ rate }) => rate === capacity.missedAt);
   if (host.cpuLimit === undefined || !missed.some(({ resources }) => hasReachedLimit(resources, host))) return [];
-  const summary = `The run reached ${cpuLimitText(host.cpuLimit.cores, host.cpuLimit.isHidden)}, so the store may sustain more without it (${searchName(capacity)})`;
-  return [{ subject: "CPU limit", kind: "warning", summary, asCaveat: "cpu-limit" }];
+  const summary = `The run reached ${cpuLimitText(host.cpuLimit)}, so the store may sustain more without it (${searchName(capacity)})`;
+  return [caveatNote("limited-by-cpu", "CPU limit", summary)];
 }
 
 function hadSteal({ steps, missedAt }: Capacity): boolean {

@@ -4,7 +4,7 @@ import type { RateStep } from "../../model/capacity.ts";
 import { formatRate } from "../../model/format.ts";
 import { type Evidence, isFailure, withDetails, withPrefix } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
-import { qualifiersField } from "../../model/qualifiers.ts";
+import { requalified } from "../../model/qualifiers.ts";
 import type { Environment } from "../../model/samples.ts";
 import type { Progress } from "../../run/hooks.ts";
 import { evidenceOfFailure, Series, type SeriesContext } from "../../run/series/series.ts";
@@ -102,6 +102,6 @@ function nextStep(
 }
 
 /** A saturated load generator concerns only one step, whose limiter records it. */
-function environmentOfSearch({ qualifiers = [], ...ofStep }: Environment): Environment {
-  return { ...ofStep, ...qualifiersField(qualifiers.filter(({ kind }) => kind !== "generator-saturated")) };
+function environmentOfSearch(ofStep: Environment): Environment {
+  return requalified(ofStep, ofStep.qualifiers?.filter(({ kind }) => kind !== "generator-saturated") ?? []);
 }

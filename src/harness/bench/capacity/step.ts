@@ -1,8 +1,10 @@
 /** Turns one run into a step of the search: whether its rate was sustained, and if not, why. */
+
 import type { RateStep, ResourceUse, StepLatency } from "../../model/capacity.ts";
 import { formatCount, formatDuration } from "../../model/format.ts";
 import { type Evidence, statusOf } from "../../model/outcome.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
+import { qualifierOf } from "../../model/qualifiers.ts";
 import type { LatencySummary, Samples } from "../../model/samples.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import type { Verdict } from "../../model/verdict.ts";
@@ -32,8 +34,9 @@ export function stepOf(rate: number, plan: Plan, { samples, verdict, resources }
   const phase = plan.phases.at(-1) as Phase;
   const thresholds = (verdict.thresholds ?? []).filter(({ text }) => text !== OVERLOAD_THRESHOLD);
   // The search repeats a miss and names what limited it, whereas an undecided step would make it raise the rate.
+  const verdictOf = (one: ThresholdResult): string => (qualifierOf(one, "only-in-stalls") ? "missed" : one.verdict);
   const having = (wanted: ThresholdResult["verdict"]): readonly ThresholdResult[] =>
-    thresholds.filter((one) => (one.onlyInStalls ? "missed" : one.verdict) === wanted && !isRequirement(one));
+    thresholds.filter((one) => verdictOf(one) === wanted && !isRequirement(one));
   const [problem] = checkReasons(verdict);
   const checks = statusOf(problem?.kind ?? "pass");
   const backlog = backlogOf(samples);

@@ -21,7 +21,7 @@ import {
   withDetails,
 } from "../../model/outcome.ts";
 import type { LaunchedTarget, Plan } from "../../model/plan.ts";
-import type { ValueQualifier } from "../../model/qualifiers.ts";
+import type { Qualifier } from "../../model/qualifiers.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { StalenessSummary } from "../../model/verdict.ts";
 import { hasDefaultChecks } from "../../plan/checks.ts";
@@ -61,7 +61,7 @@ export interface BenchResult {
   /** Successful requests per second in the measured closed-loop phase. */
   readonly capacityPerSecond: number;
   /** Why that rate may mislead: the load generator was saturated, or the host stalled. */
-  readonly capacityQualifiers?: readonly ValueQualifier[] | undefined;
+  readonly capacityQualifiers?: readonly Qualifier[] | undefined;
   /** The staleness of the serializable reads in the open-loop phase. */
   readonly staleness?: readonly StalenessSummary[];
   readonly durationMs: number;

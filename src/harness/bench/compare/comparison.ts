@@ -9,7 +9,7 @@ import type { CostSettings } from "../../model/costs.ts";
 import type { Metric } from "../../model/metric.ts";
 import type { Outcome } from "../../model/outcome.ts";
 import type { NetworkPath } from "../../model/proxies.ts";
-import type { ValueQualifier } from "../../model/qualifiers.ts";
+import type { Qualifier } from "../../model/qualifiers.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 
 /** How much worse B may be than A in one metric. */
@@ -42,7 +42,7 @@ export interface Pair {
   /** For costs: the measurement floor of each metric for which either build's value was rounded up to that floor. */
   readonly floors?: Measured;
   /** The qualifiers of each metric that has any in either run. Absent up to 0.5.0. */
-  readonly qualifiers?: Readonly<Record<string, readonly ValueQualifier[]>>;
+  readonly qualifiers?: Readonly<Record<string, readonly Qualifier[]>>;
 }
 
 export type Decision = "pass" | "fail" | "inconclusive";

@@ -7,7 +7,7 @@ import { evaluateRunThresholds, readThresholds } from "../../metrics/thresholds.
 import { floorOf } from "../../metrics/trends/trends.ts";
 import type { Metric } from "../../model/metric.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
-import { metricFields } from "../../model/qualifier-texts.ts";
+import { metricFields } from "../../model/qualifier-fields.ts";
 import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
 import type { BenchResult } from "./bench.ts";
 import { capacityMetric, comparedMetrics, comparedName } from "./limits.ts";

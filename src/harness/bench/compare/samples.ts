@@ -6,7 +6,7 @@ import { keysPerRange } from "../../model/data-set.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { WHOLE_RUN } from "../../model/metric.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
-import type { ValueQualifier } from "../../model/qualifiers.ts";
+import type { Qualifier } from "../../model/qualifiers.ts";
 import type { Samples } from "../../model/samples.ts";
 import { measurementsOf, type Recorded, samplesWith } from "../../run/evaluate/samples.ts";
 
@@ -53,7 +53,7 @@ export function capacityIn({ total, capacity: [phase] }: Samples): number {
 }
 
 /** Whatever makes the closed loop's throughput doubtful does so for its capacity. */
-export function capacityQualifiersIn(samples: Samples): readonly ValueQualifier[] | undefined {
+export function capacityQualifiersIn(samples: Samples): readonly Qualifier[] | undefined {
   return metricsOf(samples, { staleness: [] }).find(({ name }) => name === `request.${WHOLE_RUN}.throughput`)
     ?.qualifiers;
 }

@@ -9,6 +9,7 @@ import { formatPercent } from "../../model/format.ts";
 import type { Evidence, Outcome } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import { loadDurationMs } from "../../model/plan.ts";
+import { qualifierOf, REMARK } from "../../model/qualifiers.ts";
 import { offers } from "../../model/store-traits.ts";
 import { hasDataOnDiskOf } from "../../run/launch/data-disk.ts";
 import type { SyncProbe } from "./comparison.ts";
@@ -102,11 +103,11 @@ export function durabilityEvidence({ flushed, isOwnCount }: SyncProbe, name: str
     return [{ ...warning, summary }];
   }
   const summary = `The disk counts no flushes, so only its own count of WAL syncs shows that ${name} syncs its writes`;
-  return isOwnCount && flushed === 1 ? [{ ...warning, summary, isRemark: true }] : [];
+  return isOwnCount && flushed === 1 ? [{ ...warning, summary, ...REMARK }] : [];
 }
 
 /** The end of the headline of a pass. A build that does not sync is faster, so the verdict itself must say this. */
 export function durabilityProviso({ notes }: Outcome): string {
-  const isUnverified = notes.some(({ subject, isRemark }) => subject === DURABILITY && !isRemark);
+  const isUnverified = notes.some((note) => note.subject === DURABILITY && !qualifierOf(note, "remark"));
   return isUnverified ? "; durability was not verified" : "";
 }

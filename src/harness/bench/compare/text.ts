@@ -3,7 +3,7 @@
 import { buildText, labelWithOrigin } from "../../model/build.ts";
 import { type Caveat, inComparison } from "../../model/caveats.ts";
 import { formatMetric, formatPercent, plural } from "../../model/format.ts";
-import { qualifierText } from "../../model/qualifier-texts.ts";
+import { rowOf } from "../../model/qualifier-kinds.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
 import { valueCaveats } from "../../report/text/caveats.ts";
 import { metricWords } from "../../report/text/metric-change.ts";
@@ -56,7 +56,7 @@ export function syncText({ promises: { flushed, isOwnCount } }: Build): string {
 export function pairCaveats(changes: readonly Pick<Change, "figure">[], pairs: readonly Pair[]): readonly Caveat[] {
   const values = changes.flatMap(({ figure }) => {
     const all = pairs.flatMap((pair) => pair.qualifiers?.[figure] ?? []);
-    return [...Map.groupBy(all, qualifierText).values()].map((qualifiers) => ({
+    return [...Map.groupBy(all, (one) => rowOf(one).text).values()].map((qualifiers) => ({
       name: `${figure} (${qualifiers.length} of ${pairs.length} pairs)`,
       qualifiers,
     }));
@@ -73,6 +73,6 @@ export function headCaveats(results: readonly LimitResult[], pairs: readonly Pai
       1 + one.median > WAIVER_LIMITS.stalledCostFactor,
   );
   return pairCaveats(results, pairs).map((caveat) =>
-    isBeyondStalls && caveat.name === "host-stall" ? { ...caveat, isDetail: true } : caveat,
+    isBeyondStalls && caveat.kind === "host-stall" ? { ...caveat, isDetail: true } : caveat,
   );
 }

@@ -1,4 +1,5 @@
 /** Turns the pairs of a comparison of costs into evidence and an outcome. It has no side effects. */
+
 import { assert } from "../../../base/assert.ts";
 import { COST_MEASURES, isErratic } from "../../metrics/cost-measures.ts";
 import { COST_MEASURE_NAMES, type CostCase, type CostMeasureName, splitCostMetric } from "../../model/costs.ts";
@@ -12,6 +13,7 @@ import {
   statusOf,
   withPrefix,
 } from "../../model/outcome.ts";
+import { REMARK } from "../../model/qualifiers.ts";
 import { limitSubject } from "../../model/suite-run.ts";
 import { evaluateSeries } from "../../policy/series.ts";
 import { WAIVER_LIMITS, waive } from "../../policy/waivers.ts";
@@ -218,7 +220,7 @@ function lackEvidence({ samples, names }: CostFindings): readonly Evidence[] {
         subject: "measures",
         kind: "warning",
         summary: `Left out what ${reason}: ${labels}`,
-        ...(side === "both" && { isRemark: true }),
+        ...(side === "both" && REMARK),
       },
     ];
   });

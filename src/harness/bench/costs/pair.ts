@@ -4,7 +4,7 @@ import { SpanSet } from "../../metrics/span-set.ts";
 import { type CostCase, type CostMeasureName, costMetricName } from "../../model/costs.ts";
 import { isFailure } from "../../model/outcome.ts";
 import { isFileTarget } from "../../model/plan.ts";
-import type { ValueQualifier } from "../../model/qualifiers.ts";
+import type { Qualifier } from "../../model/qualifiers.ts";
 import type { WaitMeter } from "../../run/observe/wait-meter.ts";
 import type { Bench, BenchBuild, BenchOptions } from "../compare/bench.ts";
 import type { Pair, SyncProbe } from "../compare/comparison.ts";
@@ -58,7 +58,7 @@ class PairRunner {
   readonly #options: BenchOptions;
   readonly #values: Both<Record<string, number>> = { a: {}, b: {} };
   readonly #floors: Record<string, number> = {};
-  readonly #qualifiers: Record<string, readonly ValueQualifier[]> = {};
+  readonly #qualifiers: Record<string, readonly Qualifier[]> = {};
   readonly #problems: Problem[] = [];
   readonly #skipped: Skip[] = [];
   readonly #refused: string[] = [];

@@ -216,7 +216,7 @@ function caveatsOf(cluster: ClusterResult, hasAnswer: boolean): readonly Caveat[
   const { healthy, partitions: partitioned } = cluster.limits;
   return Object.entries({ healthy, partitioned }).flatMap(([part, limits]) =>
     limitCaveats(limits).map((caveat): Caveat => {
-      const isOfHost = caveat.name === "host-stall" || caveat.name === "all-cores" || caveat.name === "cpu-limit";
+      const isOfHost = caveat.kind === "host-stall" || caveat.kind === "all-cores" || caveat.kind === "cpu-limit";
       const isDetail = isOfHost || !hasAnswer || part !== "healthy";
       return { ...caveat, detail: `${clusterText(cluster)}, ${part}: ${caveat.detail}`, ...(isDetail && { isDetail }) };
     }),

@@ -13,6 +13,7 @@ import {
   type Outcome,
 } from "../../model/outcome.ts";
 import type { NetworkPath } from "../../model/proxies.ts";
+import { REMARK, withQualifiers } from "../../model/qualifiers.ts";
 import type { NamedIntervalSummary } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { MARK_LEGEND } from "../../report/text/indicative.ts";
@@ -190,7 +191,7 @@ function showsDefect({ result, error }: RunEnd<RecordedRun>): boolean {
 /** Each run measures its own round trips, and the result warns only of those behind its answer. */
 function withRoundTripsAsRemark(verdict: Verdict): Verdict {
   const notes = verdict.outcome.notes.map(
-    (note): Evidence => (note.subject === "topology" ? { ...note, isRemark: true } : note),
+    (note): Evidence => (note.subject === "topology" ? withQualifiers(note, REMARK.qualifiers) : note),
   );
   return { ...verdict, outcome: { ...verdict.outcome, notes } };
 }

@@ -5,7 +5,7 @@ import { type Caveat, inComparison } from "../../model/caveats.ts";
 import { capitalize, formatChange, formatMetric, NO_VALUE, plural } from "../../model/format.ts";
 import type { MetricUnit } from "../../model/metric.ts";
 import { headlineOf, statusOf } from "../../model/outcome.ts";
-import type { ValueQualifier } from "../../model/qualifiers.ts";
+import type { Qualifier } from "../../model/qualifiers.ts";
 import { nextStepsOf } from "../../report/document/head.ts";
 import {
   type Block,
@@ -61,7 +61,7 @@ export function markLegend(metrics: readonly MetricSummary[]): string | null {
   return metrics.flatMap(qualifiersOf).length === 0 ? null : CAVEAT_LEGEND;
 }
 
-function qualifiersOf({ estimates }: MetricSummary): readonly ValueQualifier[] {
+function qualifiersOf({ estimates }: MetricSummary): readonly Qualifier[] {
   return estimates.flatMap(({ qualifiers = [] }) => qualifiers);
 }
 

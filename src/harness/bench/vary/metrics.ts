@@ -7,8 +7,8 @@ import { readThresholds, unknownMetricText } from "../../metrics/thresholds.ts";
 import { type Metric, type MetricUnit, OPEN_LOOP, standardName, WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../model/operations.ts";
 import type { Plan } from "../../model/plan.ts";
-import { metricFields } from "../../model/qualifier-texts.ts";
-import { qualifiersField, type ValueQualifier } from "../../model/qualifiers.ts";
+import { metricFields } from "../../model/qualifier-fields.ts";
+import { type Qualifier, requalified } from "../../model/qualifiers.ts";
 import { PlanError } from "../../plan/error.ts";
 import type { RunResult } from "../../run/options.ts";
 import { meanMargin, welchPValue } from "../../stats/welch.ts";
@@ -32,7 +32,7 @@ export interface Estimate {
   /** The indexes of the other estimates from which this one differs by more than noise. */
   readonly differsFrom: readonly number[];
   /** The distinct qualifiers of the values. Absent if there are none. */
-  readonly qualifiers?: readonly ValueQualifier[];
+  readonly qualifiers?: readonly Qualifier[];
 }
 
 export interface MetricSummary extends Pick<Metric, "name" | "unit" | "better"> {
@@ -127,7 +127,7 @@ export function summarize(
     const samples = own.map((metrics) => metrics.map(({ value }) => value));
     const estimates = estimatesOf(samples, { name, unit }, ALPHA / measured.length).map((estimate, i) => {
       const ofValues = own[i]?.map(({ qualifiers = [] }) => qualifiers) ?? [];
-      return { ...estimate, ...qualifiersField(ofValues.flat()) };
+      return requalified(estimate, ofValues.flat());
     });
     return { name, unit, better, estimates };
   });

@@ -2,6 +2,7 @@
 
 import type { SeriesStanding } from "../../metrics/trends/standing.ts";
 import { type Evidence, evidenceOf, statusOf } from "../../model/outcome.ts";
+import { hasRule } from "../../model/qualifier-kinds.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html } from "../document/html.ts";
 import { caveatDetails, qualifiedSummary } from "../text/caveats.ts";
@@ -43,7 +44,7 @@ export function latestSuiteRun(
   const known = standing.latest.runs.filter(({ outcome }) => outcome === "known");
   const isSuspicionShown = standing.suspected.length === 1 && lead.series === standing.suspected[0];
   const findings = findingsOf(standing, paired).filter(
-    ({ asCaveat, subject }) => asCaveat === undefined && !(isSuspicionShown && subject === SUSPECTED_SUBJECT),
+    (one) => !hasRule(one, "shownAs", "caveat") && !(isSuspicionShown && one.subject === SUSPECTED_SUBJECT),
   );
   const caveats = caveatDetails(suiteCaveats(standing.latest));
   const reasons = findings.filter(({ kind }) => kind !== "warning");

@@ -1,6 +1,6 @@
 /** The dashboard's list of all suite runs. */
 import { type Evidence, headlineOf, leadingReason } from "../../model/outcome.ts";
-import { qualifiedText } from "../../model/qualifier-texts.ts";
+import { qualifiedText } from "../../model/qualifier-kinds.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html } from "../document/html.ts";
 import { qualifiedSummary } from "../text/caveats.ts";
@@ -33,7 +33,7 @@ export function suiteRunList(suiteRuns: readonly SuiteRun[], links: ReportLinks)
     const failed = suiteRun.runs.filter(({ outcome }) => outcome === "failed");
     const shown = failed.slice(0, Math.min(FAILED_PER_SUITE_RUN_MAX, left));
     left -= shown.length;
-    const warnings = distinctWarnings((suiteRun.outcome?.notes ?? []).filter(({ asCaveat }) => asCaveat === undefined));
+    const warnings = distinctWarnings(suiteRun.outcome?.notes ?? []);
     const warningsMax = Math.max(0, Math.min(WARNINGS_PER_SUITE_RUN_MAX, warningsLeft));
     warningsLeft -= Math.min(warnings.length, warningsMax);
     const item = suiteRunItem(suiteRun, shown, failed.length - shown.length, links);

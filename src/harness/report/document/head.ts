@@ -176,15 +176,14 @@ function caveatsOf({ outcome, caveats = [], choosesCaveats = false }: HeadSource
 }
 
 /** A stall or a lower bound that has made the result inconclusive is its reason, and is not said again as a caveat. */
-function isCauseOf(outcome: Outcome, { name }: Caveat): boolean {
-  if (name === "lower-bound") return causesOf(outcome).includes(name);
-  return (name === "host-stall" || name === "limited-by-host") && causesOf(outcome).includes("host-stall");
+function isCauseOf(outcome: Outcome, { doubt }: Caveat): boolean {
+  return doubt !== undefined && causesOf(outcome).includes(doubt);
 }
 
 /** The warnings that the user can act on, each once. */
 function warningsOf({ warnings = [] }: HeadSource, listed: readonly Evidence[]): readonly Evidence[] {
   const given = warnings.map((summary): Evidence => ({ subject: summary, kind: "warning", summary }));
-  return distinctWarnings([...given, ...listed].filter(({ asCaveat }) => asCaveat === undefined));
+  return distinctWarnings([...given, ...listed]);
 }
 
 function reasonOf(evidence: Evidence, sentence: string): Reason {

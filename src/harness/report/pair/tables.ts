@@ -4,7 +4,7 @@ import { CHECK_KINDS } from "../../checks/catalogue.ts";
 import { labelledBuildText } from "../../model/build.ts";
 import { coresText } from "../../model/cores.ts";
 import { formatDuration } from "../../model/format.ts";
-import { warningText } from "../../model/qualifier-texts.ts";
+import { qualifierTexts } from "../../model/qualifier-kinds.ts";
 import type { MachineEnvironment } from "../../model/samples.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import { type Html, html } from "../document/html.ts";
@@ -67,7 +67,7 @@ export function environmentTable(pair: RunPair): Html {
     ["host", ({ samples }) => hostText(samples.environment)],
     ["fsync p99 before the run", ({ samples }) => formatDuration(samples.environment.fsyncP99Ns)],
     ["scheduling delay p99", ({ samples }) => formatDuration(samples.startLag.p99Ns)],
-    ["warnings", ({ samples }) => samples.environment.qualifiers?.map(warningText).join("; ") || "none"],
+    ["warnings", ({ samples }) => qualifierTexts(samples.environment.qualifiers).join("; ") || "none"],
     ["command", ({ samples }) => samples.command],
   ];
   return sideBySide(

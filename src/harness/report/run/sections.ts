@@ -17,7 +17,7 @@ import {
 } from "../../model/format.ts";
 import { stallsText } from "../../model/host-stalls.ts";
 import { memberNames, type Plan } from "../../model/plan.ts";
-import { qualifiedText } from "../../model/qualifier-texts.ts";
+import { qualifiedText } from "../../model/qualifier-kinds.ts";
 import type { Samples } from "../../model/samples.ts";
 import { THRESHOLD_STATUS, type ThresholdResult } from "../../model/threshold.ts";
 import { topologyText } from "../../model/topology.ts";
@@ -27,7 +27,7 @@ import { type Html, html } from "../document/html.ts";
 import { dataTable, factTable, folded } from "../document/table.ts";
 import type { Axis } from "../plot/model.ts";
 import { eventText } from "../text/event.ts";
-import { measuredText, qualifiersOf } from "../text/threshold.ts";
+import { allQualifiers, measuredText } from "../text/threshold.ts";
 import { nearestTo, omissionNote } from "./abridge.ts";
 import { utcTime } from "./time-axis.ts";
 
@@ -53,9 +53,11 @@ export function thresholds(samples: Samples, verdict: Verdict): Html | null {
       const metric = metrics.find(({ name }) => name === one.figure);
       const countsTimeouts = metric?.unit === "ns" && one.value !== null && one.samples > metric.samples;
       const note = countsTimeouts ? ` with timeouts; ${formatMetric(metric)} without` : "";
+      // The result's reason already names a CPU limit.
+      const qualifiers = allQualifiers(one, metric?.qualifiers).filter(({ kind }) => kind !== "cpu-limit");
       return [
         html`${thresholdBadge(one)} <code>${one.text}</code>`,
-        html`${measuredText(one)}<span class="soft">${note}${qualifiedText("", qualifiersOf(one, metric?.qualifiers))}</span>`,
+        html`${measuredText(one)}<span class="soft">${note}${qualifiedText("", qualifiers)}</span>`,
       ];
     });
   return dataTable(

@@ -9,6 +9,7 @@ import { failureText } from "../../model/failure.ts";
 import { clip, formatDuration, plural } from "../../model/format.ts";
 import { issueUrl, type KnownBug, matchText } from "../../model/known-bug.ts";
 import { type Evidence, failuresIn, isFailure, isOfLogs, leadingReason, sourceName } from "../../model/outcome.ts";
+import { qualifierOf } from "../../model/qualifiers.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import type { CheckResult, Verdict } from "../../model/verdict.ts";
@@ -131,14 +132,14 @@ function reasonLines(reason: Evidence, verdict: Verdict): readonly string[] {
 
 /** A result names a CPU limit, but no other stall: the headline or the line "Undecided" reports that once. */
 function thresholdLines(threshold: ThresholdResult, { waived }: Evidence): readonly string[] {
-  if (waived?.by !== "stalled-metric" || threshold.cpuLimit !== undefined) return [thresholdSentence(threshold)];
+  if (waived?.by !== "stalled-metric" || qualifierOf(threshold, "cpu-limit")) return [thresholdSentence(threshold)];
   const { reason: _stall, ...measured } = threshold;
   if (measured.value === null) return [];
   const reason =
     measureOf(measured.figure)?.aggregation === "rate"
       ? "the run lacked CPU that the host gave to others"
       : "too few samples missed the limit outside the host's stalls";
-  return [thresholdSentence(measured.onlyInStalls ? { ...measured, reason } : measured)];
+  return [thresholdSentence(qualifierOf(measured, "only-in-stalls") ? { ...measured, reason } : measured)];
 }
 
 /** The first lines of a logged failure if the headline names it, and otherwise only its summary. */

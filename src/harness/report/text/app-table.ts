@@ -1,6 +1,7 @@
 /** The table of an application's metrics by interval, for the terminal and for the page. */
 
-import { APP_MEASURES, type AppMeasureName } from "../../metrics/app-measures.ts";
+import { APP_MEASURES, type AppMeasureName, missingCallsText } from "../../metrics/app-measures.ts";
+import { isLowerBound } from "../../metrics/lower-bounds.ts";
 import { type Scope, scopesOf } from "../../metrics/scopes.ts";
 import { formatMetric, NO_VALUE } from "../../model/format.ts";
 import { WHOLE_RUN } from "../../model/metric.ts";
@@ -30,11 +31,11 @@ export function appTables(samples: Samples): readonly AppTable[] {
     const hasValue = (measure: AppMeasureName): boolean => scopes.some((scope) => cellOf(measure, scope) !== NO_VALUE);
     const hasCalls = hasValue("call-errors") || hasValue("call-max");
     const measures = (Object.keys(APP_MEASURES) as AppMeasureName[]).filter(
-      (measure) => hasValue(measure) && (hasCalls || APP_MEASURES[measure].whyIncomplete === undefined),
+      (measure) => hasValue(measure) && (hasCalls || APP_MEASURES[measure].qualifiers?.["unseen-calls"] === undefined),
     );
     if (measures.length === 0) return [];
     const remarks = scopes.flatMap((scope) => {
-      const reason = hasCalls && scope.where !== WHOLE_RUN ? APP_MEASURES["call-errors"].whyIncomplete?.(scope) : null;
+      const reason = hasCalls && scope.where !== WHOLE_RUN ? missingCallsText(scope) : null;
       return reason ? `In ${scope.where}, ${reason}.` : [];
     });
     return {
@@ -50,8 +51,8 @@ export function appTables(samples: Samples): readonly AppTable[] {
 }
 
 function cellOf(measure: AppMeasureName, scope: Scope): string {
-  const { read, unit, whyLowerBound } = APP_MEASURES[measure];
+  const { read, unit } = APP_MEASURES[measure];
   const value = read(scope, measure)?.value;
   if (value === undefined) return NO_VALUE;
-  return `${whyLowerBound?.(scope) ? "≥" : ""}${unit === "ns" && value === 0 ? "0" : formatMetric({ value, unit })}`;
+  return `${isLowerBound(APP_MEASURES[measure], scope) ? "≥" : ""}${unit === "ns" && value === 0 ? "0" : formatMetric({ value, unit })}`;
 }

@@ -3,7 +3,7 @@
 import { DETECTION_RUNS } from "../../metrics/trends/baseline.ts";
 import { type SeriesStanding, seriesSubject, standingsOf } from "../../metrics/trends/standing.ts";
 import { floorOf } from "../../metrics/trends/trends.ts";
-import { caveatNameOf, caveatOf } from "../../model/caveats.ts";
+import { caveatOf } from "../../model/caveats.ts";
 import { formatChange, formatCount, formatMetric } from "../../model/format.ts";
 import type { SuiteMetric, SuiteRun } from "../../model/suite-run.ts";
 import { median } from "../../stats/median.ts";
@@ -97,7 +97,7 @@ function rowOf(standing: SeriesStanding, name: string): BaselineRow {
 /** What may have distorted a value, each as a clause such as "the load generator was late". */
 export function caveatClauses({ qualifiers = [] }: Pick<SuiteMetric, "qualifiers">): readonly string[] {
   const clauses = qualifiers.map((qualifier) => {
-    const { cause, effect } = caveatOf(caveatNameOf(qualifier), "");
+    const { cause, effect } = caveatOf(qualifier, "");
     return cause ?? effect.replace(/^./, (letter) => letter.toLowerCase());
   });
   return [...new Set(clauses)];

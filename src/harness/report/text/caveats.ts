@@ -1,8 +1,8 @@
 /** Puts all caveats of a result on one line, and lists their details. */
-import { type Caveat, caveatNameOf, caveatOf, cpuLimitCaveat } from "../../model/caveats.ts";
+import { type Caveat, caveatOf } from "../../model/caveats.ts";
 import { decideOutcome, type Evidence, leadingReason } from "../../model/outcome.ts";
-import { qualifiedText, qualifierText } from "../../model/qualifier-texts.ts";
-import type { ValueQualifier } from "../../model/qualifiers.ts";
+import { qualifiedText, rowOf } from "../../model/qualifier-kinds.ts";
+import type { Qualifier } from "../../model/qualifiers.ts";
 import { MARK } from "./indicative.ts";
 
 /** Explains the mark in a table whose result has the line of caveats. */
@@ -13,8 +13,8 @@ const LIST = new Intl.ListFormat("en-GB");
 /** Says each effect and each of its causes once, however many runs and metrics had it. Null without caveats. */
 export function caveatLine(caveats: readonly Caveat[]): string | null {
   // Under a CPU limit, the run's use of all cores is the same cause in vaguer words.
-  const isLimited = caveats.some(({ name }) => name === "cpu-limit");
-  const shown = caveats.filter(({ name }) => !isLimited || name !== "all-cores");
+  const isLimited = caveats.some(({ kind }) => kind === "cpu-limit");
+  const shown = caveats.filter(({ kind }) => !isLimited || kind !== "all-cores");
   const sentences = [...Map.groupBy(shown, ({ effect }) => effect)].map(([effect, alike]) => {
     const causes = new Set(alike.flatMap(({ cause }) => cause ?? []));
     return causes.size === 0 ? `${effect}.` : `${effect}, because ${LIST.format(causes)}.`;
@@ -28,24 +28,23 @@ export function caveatDetails(caveats: readonly Caveat[]): readonly string[] {
 
 interface QualifiedValue {
   readonly name: string;
-  readonly qualifiers?: readonly ValueQualifier[] | undefined;
+  readonly qualifiers?: readonly Qualifier[] | undefined;
 }
 
 /** A caveat for each distinct qualifier, which names the values that have it. */
 export function valueCaveats(values: readonly QualifiedValue[]): readonly Caveat[] {
   const uses = values.flatMap(({ name, qualifiers = [] }) => qualifiers.map((qualifier) => ({ name, qualifier })));
-  return [...Map.groupBy(uses, ({ qualifier }) => qualifierText(qualifier))].flatMap(([text, alike]) => {
+  return [...Map.groupBy(uses, ({ qualifier }) => rowOf(qualifier).text)].flatMap(([text, alike]) => {
     const detail = `${[...new Set(alike.map(({ name }) => name))].join(", ")}: ${text}.`;
-    const first = alike[0]?.qualifier;
-    if (first?.kind === "cpu-limit") return [cpuLimitCaveat(first.cores, detail, first.isHidden)];
-    const causes = new Set(alike.map(({ qualifier }) => caveatNameOf(qualifier)));
-    return [...causes].map((cause) => caveatOf(cause, detail));
+    return text === undefined || alike[0] === undefined ? [] : caveatOf(alike[0].qualifier, detail);
   });
 }
 
 /** The notes that are stored as warnings, but displayed as caveats. */
 export function noteCaveats(notes: readonly Evidence[]): readonly Caveat[] {
-  return notes.flatMap((note) => (note.asCaveat === undefined ? [] : caveatOf(note.asCaveat, qualifiedSummary(note))));
+  return notes.flatMap(({ qualifiers = [], summary }) =>
+    qualifiers.flatMap((one) => (rowOf(one).shownAs === "caveat" ? caveatOf(one, summary) : [])),
+  );
 }
 
 /** The summary with its qualifiers, for where no line of caveats follows. */

@@ -1,37 +1,23 @@
 /** Decides where each qualifier of a run's environment is displayed. */
 import { type Caveat, caveatOf } from "../../model/caveats.ts";
-import { warningText } from "../../model/qualifier-texts.ts";
-import type { Environment } from "../../model/samples.ts";
+import { rowOf } from "../../model/qualifier-kinds.ts";
+import type { Qualified } from "../../model/qualifiers.ts";
 
 interface EnvironmentRemarks {
   /** What only qualifies the metrics. */
   readonly caveats: readonly Caveat[];
   /** What the user can act on. */
   readonly warnings: readonly string[];
-  /** The detail of `limitText`, and of a rate that is marked ≥. */
+  /** The details of what slowed the run. `limitCaveats` states those causes, for the intervals that they affect. */
   readonly notes: readonly string[];
 }
 
-export function environmentRemarks({ qualifiers = [] }: Pick<Environment, "qualifiers">): EnvironmentRemarks {
-  const caveats: Caveat[] = [];
-  const warnings: string[] = [];
-  const notes: string[] = [];
+export function environmentRemarks({ qualifiers = [] }: Qualified): EnvironmentRemarks {
+  const remarks = { caveats: [] as Caveat[], warnings: [] as string[], notes: [] as string[] };
   for (const qualifier of qualifiers) {
-    const text = warningText(qualifier);
-    switch (qualifier.kind) {
-      case "in-memory":
-      case "profiled":
-        caveats.push(caveatOf(qualifier.kind, text));
-        break;
-      case "generator-saturated":
-        if (!qualifier.lackedCpu) notes.push(text);
-        break;
-      case "warming-up":
-        notes.push(text);
-        break;
-      default:
-        warnings.push(text);
-    }
+    const { text = "", because, shownAs } = rowOf(qualifier);
+    if (shownAs === "caveat") remarks.caveats.push(caveatOf(qualifier, text));
+    else if (!("lackedCpu" in qualifier)) remarks[because === undefined ? "warnings" : "notes"].push(text);
   }
-  return { caveats, warnings, notes };
+  return remarks;
 }

@@ -3,27 +3,20 @@
 import { sum } from "../../../base/sum.ts";
 import { lengthOf } from "../../metrics/intervals.ts";
 import { saturationsOf, stallsWithin, usedAllCores, wasLimitedByHost, wasSaturated } from "../../metrics/limits.ts";
-import { type Caveat, type CaveatName, caveatOf, cpuLimitCaveat } from "../../model/caveats.ts";
-import { cpuLimitOf, cpuLimitText, type ReachedCpuLimit, reachedCpuLimit } from "../../model/cores.ts";
+import { type Caveat, type CaveatKind, caveatOf } from "../../model/caveats.ts";
+import { type CpuLimit, cpuLimitOf, cpuLimitText, reachedCpuLimit } from "../../model/cores.ts";
 import { formatCount, formatDuration, formatRate, plural } from "../../model/format.ts";
 import { stallsText } from "../../model/host-stalls.ts";
 import type { HostStall, IntervalSummary, NamedIntervalSummary, Samples } from "../../model/samples.ts";
 import { pooledPeriodsOf } from "../run/periods.ts";
 
-/** By the name that a limit has in JSON. */
-const CAVEAT_NAMES = {
-  "the load generator": "generator-saturated",
-  "the run's use of all cores": "all-cores",
-  "the host": "host-stall",
-  "cold members": "warming-up",
-} as const;
-
-/** It has a `cpuLimit` if the run used up the host's CPU limit, or was throttled by it. */
-export interface Limit extends Partial<ReachedCpuLimit> {
-  readonly name: keyof typeof CAVEAT_NAMES;
+export interface Limit {
+  /** What follows "Limited by". */
+  readonly name: "the load generator" | "the run's use of all cores" | "the host" | "cold members";
+  readonly kind: CaveatKind;
   readonly evidence: string;
-  /** For the load generator: it mostly waited for a core. */
-  readonly lackedCpu?: true;
+  /** The host's CPU limit, if the run used it up or was throttled by it. */
+  readonly under?: CpuLimit;
 }
 
 const LIST = new Intl.ListFormat("en-GB");
@@ -32,20 +25,15 @@ const LIST = new Intl.ListFormat("en-GB");
 export function limitText(limits: readonly Limit[]): string | null {
   const [first] = limits;
   if (first === undefined) return null;
-  const { cpuLimit, isCpuLimitHidden } = limits.find((limit) => limit.cpuLimit !== undefined) ?? {};
-  const under = cpuLimit === undefined ? "" : `, under ${cpuLimitText(cpuLimit, isCpuLimitHidden)}`;
+  const [cpuLimit] = limits.flatMap(({ under }) => under ?? []);
+  const under = cpuLimit === undefined ? "" : `, under ${cpuLimitText(cpuLimit)}`;
   if (limits.length === 1) return `Limited by ${first.name}: ${first.evidence}${under}`;
   return `Limited by ${LIST.format(limits.map(({ name }) => name))}${under}`;
 }
 
-/** The caveat of a limit's own cause, and that of the CPU limit behind it. */
-function caveatsOf(limit: Limit, detail: string): readonly Caveat[] {
-  const own = caveatOf(causeOf(limit), detail);
-  return limit.cpuLimit === undefined ? [own] : [cpuLimitCaveat(limit.cpuLimit, detail, limit.isCpuLimitHidden), own];
-}
-
-function causeOf({ name, lackedCpu }: Limit): CaveatName {
-  return lackedCpu ? "generator-lacked-cpu" : CAVEAT_NAMES[name];
+/** The caveat of the CPU limit behind a limit, and that of its own cause. */
+function caveatsOf({ kind, under }: Limit, detail: string): readonly Caveat[] {
+  return (under === undefined ? [kind] : [under, kind]).map((cause) => caveatOf(cause, detail));
 }
 
 export function limitCaveats(limits: readonly Limit[]): readonly Caveat[] {
@@ -108,16 +96,21 @@ export function limitsIn(
   if (busy !== undefined)
     limits.push({
       name: "the load generator",
+      kind: busy.lackedCpu ? "generator-lacked-cpu" : "generator-saturated",
       evidence: `it was ${busy.busyPercent} % busy in ${busy.phase}`,
-      ...(busy.lackedCpu && { lackedCpu: true }),
     });
 
   if (loadedRows.some(usedAllCores)) {
     const saturated = formatDuration(sum(loadedRows.map(({ cpuSaturatedNs = 0 }) => cpuSaturatedNs)));
     const whole = formatDuration(sum(loadedRows.map(({ durationNs }) => durationNs)));
-    const isLimited = reached.isCpuLimitHidden === true || cpuLimitOf(samples.environment) !== null;
+    const isLimited = reached.isHidden === true || cpuLimitOf(samples.environment) !== null;
     const evidence = `for ${saturated} of ${whole}`;
-    limits.push({ name: "the run's use of all cores", evidence, ...(isLimited && reached) });
+    limits.push({
+      name: "the run's use of all cores",
+      kind: "all-cores",
+      evidence,
+      ...(isLimited && { under: reached }),
+    });
   }
 
   if (loadedRows.some(wasLimitedByHost)) limits.push(hostLimit(stallsIn(samples, loaded), reached));
@@ -125,17 +118,17 @@ export function limitsIn(
   const [warming, ...later] = loaded.filter(({ warmingRatio }) => warmingRatio !== undefined);
   if (warming !== undefined) {
     const evidence = `they were still warming up in ${warming.name}${later.length === 0 ? "" : " and later"}`;
-    limits.push({ name: "cold members", evidence });
+    limits.push({ name: "cold members", kind: "warming-up", evidence });
   }
   return limits;
 }
 
 /** Only the cause of the longest stall fits the line. */
-export function hostLimit(stalls: readonly HostStall[], reached: ReachedCpuLimit): Limit {
+export function hostLimit(stalls: readonly HostStall[], reached: CpuLimit): Limit {
   const [longest] = stalls.toSorted((a, b) => lengthOf([b]) - lengthOf([a]));
   const alike = stalls.filter(({ cause, resource }) => cause === longest?.cause && resource === longest?.resource);
   const isThrottled = stalls.some(({ cause }) => cause === "throttling");
-  return { name: "the host", evidence: stallsText(alike), ...(isThrottled && reached) };
+  return { name: "the host", kind: "host-stall", evidence: stallsText(alike), ...(isThrottled && { under: reached }) };
 }
 
 /** The stalls within the phases of these intervals, or else the last one before, whose aftermath reached them. */

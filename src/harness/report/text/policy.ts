@@ -4,7 +4,7 @@ import { type AvailabilityCoverage, addCoverage, coverageText, type ExcusingFaul
 import { DOUBTS, type DoubtCause, HOST_STALLED } from "../../model/doubts.ts";
 import { clip, formatCount, plural } from "../../model/format.ts";
 import { ABOUT_RUN, type Evidence, evidenceOf, isFailure, type Outcome, type WaiverName } from "../../model/outcome.ts";
-import { qualifiedText } from "../../model/qualifier-texts.ts";
+import { qualifiedText } from "../../model/qualifier-kinds.ts";
 import { WAIVER_LIMITS, WAIVERS, type Waiver } from "../../policy/waivers.ts";
 import { redact } from "../../secrets/known.ts";
 

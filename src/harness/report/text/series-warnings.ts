@@ -1,5 +1,7 @@
 /** Says a warning once, however many runs of a series had it. */
+
 import { type Evidence, isFailure, withSuffix } from "../../model/outcome.ts";
+import { hasRule } from "../../model/qualifier-kinds.ts";
 import { isActionable } from "./warnings.ts";
 
 /** A measured value with its unit of time. The digits in a name, such as "n2" or "p99.9", are not one. */
@@ -10,7 +12,8 @@ const VALUE = /(?<![\w.@-])\d+(?:[.,]\d+)*(?: [mµ]?s\b)?/g;
  * of them, with the number of the others.
  */
 export function distinctWarnings(evidence: readonly Evidence[]): readonly Evidence[] {
-  return [...Map.groupBy(evidence.filter(isActionable), topicOf).values()].flatMap((alike) => {
+  const warnings = evidence.filter((one) => isActionable(one) && !hasRule(one, "shownAs", "caveat"));
+  return [...Map.groupBy(warnings, topicOf).values()].flatMap((alike) => {
     const others = new Set(alike.map(({ subject }) => subject)).size - 1;
     const distinct = [...new Map(alike.map((warning) => [warning.summary, warning])).values()];
     const [first] = distinct;

@@ -1,7 +1,9 @@
 /** The caveats of a suite run, which the terminal, Markdown and the trend dashboard share. */
+
 import { seriesSubject } from "../../metrics/trends/standing.ts";
 import { type Caveat, caveatOf } from "../../model/caveats.ts";
 import { leadingReason } from "../../model/outcome.ts";
+import { qualifierOf } from "../../model/qualifiers.ts";
 import { baselineSubject, leadingRun, type SuiteRun } from "../../model/suite-run.ts";
 import { hostNoiseText } from "../dashboard/text.ts";
 import { noteCaveats, valueCaveats } from "./caveats.ts";
@@ -25,7 +27,7 @@ export function suiteCaveats(suiteRun: SuiteRun, series?: string): readonly Cave
     }),
   );
   const notes = outcome?.notes ?? [];
-  const leadingNotes = notes.filter((note) => note.subject === subject || note.asCaveat === "shared-node");
+  const leadingNotes = notes.filter((note) => note.subject === subject || qualifierOf(note, "shared-node"));
   const change = hostNoiseText(suiteRun);
   const leading = [
     ...(change === "" ? [] : [caveatOf("host-speed", `The host's speed changed: ${change}.`)]),

@@ -2,7 +2,7 @@
 
 import { measureOf } from "../../metrics/measures.ts";
 import { formatCount, formatInterval, formatMetric } from "../../model/format.ts";
-import type { ValueQualifier } from "../../model/qualifiers.ts";
+import type { Qualifier } from "../../model/qualifiers.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import { metricPhrase } from "./metric-change.ts";
 
@@ -14,13 +14,9 @@ export function measuredText({ value, unit, samples, interval, reason }: Thresho
   return reason === undefined ? measured : `${measured}, but ${reason}`;
 }
 
-/** What a reader must know of the value: the qualifiers of its metric, and how much of its phase it covers. */
-export function qualifiersOf(
-  { partial, value }: ThresholdResult,
-  ofMetric: readonly ValueQualifier[] = [],
-): readonly ValueQualifier[] {
-  const ofValue = value === null ? [] : ofMetric;
-  return partial === undefined ? ofValue : [...ofValue, { kind: "before-faults", ...partial }];
+/** The qualifiers of the threshold's metric, unless there is no value to qualify, followed by the result's own. */
+export function allQualifiers(result: ThresholdResult, ofMetric: readonly Qualifier[] = []): readonly Qualifier[] {
+  return [...(result.value === null ? [] : ofMetric), ...(result.qualifiers ?? [])];
 }
 
 const COMPARISONS = { "<": "below", "<=": "at most", ">": "above", ">=": "at least" } as const;

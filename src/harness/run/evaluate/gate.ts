@@ -5,126 +5,80 @@ import { hasHealthyInterval } from "../../metrics/healthy.ts";
 import type { Interval } from "../../metrics/intervals.ts";
 import { measureOf } from "../../metrics/measures.ts";
 import { hasOpenLoopInterval } from "../../metrics/open-loop.ts";
-import { cpuLimitText } from "../../model/cores.ts";
-import { CUT_SHORT_ADVICE, NO_METRICS_ADVICE, OUTAGE_ADVICE } from "../../model/doubts.ts";
 import type { RunEvent } from "../../model/events.ts";
-import { HEALTHY, type Metric, OPEN_LOOP, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
+import { HEALTHY, OPEN_LOOP, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { about, classified, type Evidence, type WaiverName, withSuffix } from "../../model/outcome.ts";
 import { type OutsideKill, outsideKillText } from "../../model/outside-kills.ts";
 import type { Plan } from "../../model/plan.ts";
-import { qualifiersField, type ValueQualifier } from "../../model/qualifiers.ts";
+import { withThresholdFields } from "../../model/qualifier-fields.ts";
+import { hasRule, rowOf } from "../../model/qualifier-kinds.ts";
+import { type Qualifier, qualifierOf, requalified } from "../../model/qualifiers.ts";
 import { type ExceededLimit, limitText } from "../../model/request-limits.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { waive } from "../../policy/waivers.ts";
-import { measuredText, qualifiersOf } from "../../report/text/threshold.ts";
+import { allQualifiers, measuredText } from "../../report/text/threshold.ts";
 
-const STALLED = "the host stalled";
-const UNSEEN_CALLS_ADVICE =
-  "Name an interval in which every instance was connected to its members. To fail a run in which calls go missing, set a lower limit on `call-rate`.";
-const HIDDEN_CALLS_ADVICE =
-  "Make every instance use gRPC, or JSON over HTTP/1.1, at the endpoints that it is given. Otherwise, remove this threshold.";
-const SPARSE_ADVICE = "Send such requests more often, with a higher `--rate` or more of the `mix`, or raise the limit.";
 const KINDS = { met: "pass", missed: "threshold", inconclusive: "inconclusive" } as const;
 
-/**
- * Returns the verdict with the threshold results added and its outcome updated. A result that `isStalled` attributes to
- * the host is inconclusive. `metrics` supply the caveats of the measured values. `isSlowed` says that the build has the
- * race detector. A miss stands despite `kills`, but names them. One for which `limitOf` finds a limit is inconclusive.
- */
+/** What a run knows about one of its thresholds, apart from the result. */
+interface Circumstances {
+  /** A stall of the host explains why the threshold was not met. */
+  readonly isStalled?: boolean;
+  /** The build has the race detector. */
+  readonly isSlowed?: boolean;
+  /** Those of the threshold's metric. */
+  readonly qualifiers?: readonly Qualifier[] | undefined;
+  /** The limit of the store whose refusals explain a miss. */
+  readonly limit?: ExceededLimit | undefined;
+}
+
+/** Adds the thresholds' results to the verdict and its outcome. A miss stands despite `kills`, but names them. */
 export function gate(
   verdict: Verdict,
   results: readonly ThresholdResult[],
-  isStalled: (result: ThresholdResult) => boolean = () => false,
-  metrics: readonly Metric[] = [],
-  isSlowed = false,
+  circumstancesOf: (result: ThresholdResult) => Circumstances = () => ({}),
   kills: readonly OutsideKill[] = [],
-  limitOf: (result: ThresholdResult) => ExceededLimit | undefined = () => undefined,
 ): Verdict {
   if (results.length === 0) return verdict;
-  const checked = results.map((result) => {
-    const qualifiers = metrics.find(({ name }) => name === result.figure)?.qualifiers;
-    return concludeThreshold(result, { isStalled: isStalled(result), isSlowed, qualifiers, limit: limitOf(result) });
-  });
+  const checked = results.map((result) => concludeThreshold(result, circumstancesOf(result)));
   const evidence = checked.map(({ evidence: one }) =>
     one.kind === "threshold" && kills.length > 0 ? withSuffix(one, `, but ${outsideKillText(kills)}`) : one,
   );
   return { ...amendVerdict(verdict, evidence), thresholds: checked.map(({ result }) => result) };
 }
 
-interface Circumstances {
-  readonly isStalled?: boolean;
-  /** The build has the race detector. */
-  readonly isSlowed?: boolean;
-  readonly qualifiers?: readonly ValueQualifier[] | undefined;
-  /** The limit of the store whose refusals explain a miss. */
-  readonly limit?: ExceededLimit | undefined;
-}
-
 /** A threshold's final result and its evidence. A miss is waived if the circumstances explain it. */
 export function concludeThreshold(
-  result: ThresholdResult,
+  evaluated: ThresholdResult,
   { isStalled = false, isSlowed = false, qualifiers, limit }: Circumstances = {},
 ): { readonly result: ThresholdResult; readonly evidence: Evidence } {
-  if (limit !== undefined) return missedBecause(result, "oversized-requests", `requests exceeded ${limitText(limit)}`);
-  if (isSlowed && result.verdict === "missed" && result.beyondTiming !== true)
-    return missedBecause(result, "race-detector", "the race detector slows the store down");
-  if (result.verdict === "missed" && result.cpuLimit !== undefined) return missedWhenThrottled(result, result.cpuLimit);
-  const evidence = thresholdEvidence(result);
-  const isMissedInStalls = result.verdict === "missed" && result.onlyInStalls === true;
-  if (!isStalled && !isMissedInStalls)
-    return { result, evidence: withQualifiers(evidence, qualifiersOf(result, qualifiers)) };
-  const excused = withSuffix(evidence, `, but ${STALLED}`);
-  return {
-    result: { ...result, verdict: "inconclusive", reason: STALLED },
-    evidence: waive("stalled-metric", withQualifiers(excused, qualifiersOf(result))),
+  const result = withThresholdFields(evaluated);
+  const excused = (waiver: WaiverName, cause: string, excuse?: Qualifier): ReturnType<typeof concludeThreshold> => {
+    const { text = cause, advice } = excuse === undefined ? {} : rowOf(excuse);
+    const evidence = withSuffix({ ...thresholdEvidence(result), ...(advice && { advice }) }, `, but ${cause}`);
+    return { result: { ...result, verdict: "inconclusive", reason: text }, evidence: waive(waiver, evidence) };
   };
-}
-
-function withQualifiers(evidence: Evidence, qualifiers: readonly ValueQualifier[]): Evidence {
-  return { ...evidence, ...qualifiersField(qualifiers) };
-}
-
-function missedWhenThrottled(result: ThresholdResult, cores: number): ReturnType<typeof concludeThreshold> {
-  const excused = withSuffix(thresholdEvidence(result), `, but ${STALLED}`);
-  const isHidden = result.isCpuLimitHidden;
-  const qualifier = { kind: "cpu-limit", cores, ...(isHidden && { isHidden }) } as const;
-  const qualified = withQualifiers(excused, qualifiersOf(result, [qualifier]));
-  const limit = isHidden ? "the CPU limit of the task or cgroup that contains this container" : cpuLimitText(cores);
-  return {
-    result: { ...result, verdict: "inconclusive", reason: `${cpuLimitText(cores, isHidden)} throttled the run` },
-    evidence: waive("stalled-metric", { ...qualified, advice: `Raise ${limit}, or send less load.` }),
-  };
-}
-
-function missedBecause(
-  result: ThresholdResult,
-  waiver: WaiverName,
-  reason: string,
-): ReturnType<typeof concludeThreshold> {
-  const evidence = thresholdEvidence(result);
-  return {
-    result: { ...result, verdict: "inconclusive", reason },
-    evidence: waive(waiver, withSuffix(evidence, `, but ${reason}`)),
-  };
+  const isMissed = result.verdict === "missed";
+  if (limit !== undefined) return excused("oversized-requests", `requests exceeded ${limitText(limit)}`);
+  if (isSlowed && isMissed && result.beyondTiming !== true)
+    return excused("race-detector", "the race detector slows the store down");
+  if (isStalled || (isMissed && hasRule(result, "overRuns", "excuses")))
+    return excused("stalled-metric", "the host stalled", qualifierOf(result, "cpu-limit"));
+  return { result, evidence: requalified(thresholdEvidence(result), allQualifiers(result, qualifiers)) };
 }
 
 /** Converts one threshold's result into evidence for an outcome. */
 export function thresholdEvidence(result: ThresholdResult): Evidence {
-  const isUnmeasured = result.value === null && result.verdict === "inconclusive";
+  const { text, verdict, value, qualifiers } = result;
+  const { cause = "too-few-samples", advice } = qualifiers?.map(rowOf).find((row) => row.cause) ?? {};
+  const isUnmeasured = value === null && verdict === "inconclusive";
   return {
-    ...about("threshold", result.text),
-    ...classified(
-      KINDS[result.verdict],
-      result.isLowerBound || result.isIncomplete ? "lower-bound" : "too-few-samples",
-    ),
-    ...(result.isLowerBound && {
-      advice: measureOf(result.figure)?.isOutage ? OUTAGE_ADVICE : CUT_SHORT_ADVICE,
-    }),
-    ...(result.isIncomplete && { advice: result.hidesCalls ? HIDDEN_CALLS_ADVICE : UNSEEN_CALLS_ADVICE }),
-    ...(result.isSparse && { advice: SPARSE_ADVICE }),
-    ...(result.lacksMetrics && { advice: NO_METRICS_ADVICE }),
-    summary: `Threshold ${result.verdict}: ${result.text}, ${isUnmeasured ? "" : "measured: "}${measuredText(result)}`,
+    ...about("threshold", text),
+    ...classified(KINDS[verdict], cause),
+    ...(advice && { advice }),
+    summary: `Threshold ${verdict}: ${text}, ${isUnmeasured ? "" : "measured: "}${measuredText(result)}`,
+    ...(qualifiers && { qualifiers }),
   };
 }
 

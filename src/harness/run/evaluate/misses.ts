@@ -6,6 +6,7 @@ import { formatShare } from "../../model/format.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
+import { REMARK } from "../../model/qualifiers.ts";
 import type { Samples } from "../../model/samples.ts";
 
 const READS_MIN = 100;
@@ -22,7 +23,7 @@ export function missWarnings(
     const advice =
       keys.preload === true ? "the preloaded keys did not last" : "set keys.preload to create the keys first";
     const summary = `Most reads missed: ${formatShare(reads.hits, reads.count)} found their key in ${name}; ${advice}`;
-    return [{ subject: "hit rate", kind: "warning", summary, ...(isFaultTest(events) && { isRemark: true }) }];
+    return [{ subject: "hit rate", kind: "warning", summary, ...(isFaultTest(events) && REMARK) }];
   }
   return [];
 }

@@ -3,7 +3,7 @@ import type { RunHistory } from "../../history/run-history.ts";
 import { isRunning } from "../../host/pid.ts";
 import { samplesOf } from "../../metrics/samples.ts";
 import type { Plan } from "../../model/plan.ts";
-import { withEnvironmentQualifiers } from "../../model/qualifiers.ts";
+import { withQualifiers } from "../../model/qualifiers.ts";
 import type { Samples } from "../../model/samples.ts";
 import { readUnfinished, type UnfinishedRun } from "../../stored/unfinished.ts";
 import { RunError } from "../error.ts";
@@ -30,7 +30,7 @@ export function partialSamples(
     command,
     startedAt,
     durationNs: recordedNs,
-    environment: withEnvironmentQualifiers(environment, [{ kind: "killed" }]),
+    environment: withQualifiers(environment, [{ kind: "killed" }]),
     phases: plan.phases,
     watcherCount: plan.clients.watchersPerMember * plan.members,
     watchers,

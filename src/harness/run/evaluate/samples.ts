@@ -25,7 +25,7 @@ import { type HistoryHeader, sharesEvents } from "../../model/history.ts";
 import { isContention } from "../../model/host-stalls.ts";
 import { type Plan, roleOf } from "../../model/plan.ts";
 import { hasProxyContainer, plannedPath } from "../../model/proxies.ts";
-import { withEnvironmentQualifiers } from "../../model/qualifiers.ts";
+import { withQualifiers } from "../../model/qualifiers.ts";
 import { isRaftGroup } from "../../model/roles.ts";
 import type { Environment, Samples } from "../../model/samples.ts";
 import type { ServerSamples } from "../../model/server.ts";
@@ -86,7 +86,7 @@ export function environmentOf(
 ): Environment {
   const { cluster, machine, build, otherBuilds = [], buildName, roundTrips } = subject;
   return {
-    ...withEnvironmentQualifiers(machine, profile === true ? [...saturated, { kind: "profiled" }] : saturated),
+    ...withQualifiers(machine, profile === true ? [...saturated, { kind: "profiled" }] : saturated),
     faultlineVersion: version,
     target: subject.description,
     build,
@@ -181,7 +181,7 @@ export function measurementsOf(
 export function samplesWith(measurements: Measurements, summarize: (facts: RunFacts) => Samples): Samples {
   const { starvation, cpuSaturation, realTimeNs, outsideRestarts } = measurements;
   const samples = withSaturationCauses(summarize(measurements));
-  const environment = withEnvironmentQualifiers(samples.environment, warmingQualifiers(samples));
+  const environment = withQualifiers(samples.environment, warmingQualifiers(samples));
   return {
     ...samples,
     ...(outsideRestarts && { outsideRestarts }),

@@ -51,6 +51,7 @@ export function withMetrics(checked: Verdict, run: MeasuredRun, measured: Sample
   if (run.isUnfinished) results = beforeEnd(results, intervals, events, samples.durationNs);
   else if (mayBeCutShort) results = afterInterrupt(results, plan, intervals);
   const stability = { ...run, recoveryNs: RECOVERY_ELECTIONS * run.electionTimeoutMs * 1e6 };
+  const metrics = results.length === 0 ? [] : metricsOf(measured, checked);
   return gate(
     amendVerdict(withListAdvice(checked, plan, events), [
       ...unjudgedRequests(plan, results),
@@ -66,11 +67,13 @@ export function withMetrics(checked: Verdict, run: MeasuredRun, measured: Sample
       ...stabilityWarnings(stability),
     ]),
     results,
-    (result) => isExplainedByStall(result, stability),
-    results.length === 0 ? [] : metricsOf(measured, checked),
-    hasRaceDetector(plan.target),
+    (result) => ({
+      isStalled: isExplainedByStall(result, stability),
+      isSlowed: hasRaceDetector(plan.target),
+      qualifiers: metrics.find(({ name }) => name === result.figure)?.qualifiers,
+      limit: limitBehindMiss(result, run.exceededLimits ?? [], measured, checked),
+    }),
     outsideKills(events),
-    (result) => limitBehindMiss(result, run.exceededLimits ?? [], measured, checked),
   );
 }
 

@@ -10,7 +10,7 @@ import {
   syncQuantiles,
 } from "../../host/environment.ts";
 import { isInContainer, procFile } from "../../host/pid.ts";
-import { withEnvironmentQualifiers } from "../../model/qualifiers.ts";
+import { withQualifiers } from "../../model/qualifiers.ts";
 import { type Engine, engineErrorText } from "./engine/engine.ts";
 import { DATA_DIR } from "./topology.ts";
 
@@ -37,7 +37,7 @@ export async function inspectStorage(engine: Engine, container: string, folder: 
     const p99Ns = await Promise.race([measured, late]);
     return storageEnvironment(filesystem, p99Ns);
   } catch (error) {
-    return withEnvironmentQualifiers(storageEnvironment(filesystem, null), [
+    return withQualifiers(storageEnvironment(filesystem, null), [
       { kind: "sync-unmeasured", container, error: engineErrorText(error) },
     ]);
   } finally {

@@ -10,7 +10,7 @@ import { CONDITIONS, type Samples, STALL_CAUSES } from "../../model/samples.ts";
 import { COUNTERS, type ServerSamples } from "../../model/server.ts";
 import { SIDES } from "../../model/sides.ts";
 import { type Format, format, number, numbers, text, texts, timestamp } from "./format.ts";
-import { ENVIRONMENT_QUALIFIER } from "./qualifiers.ts";
+import { QUALIFIER } from "./qualifiers.ts";
 import { BUILD, WINDOW } from "./shared.ts";
 
 const operationClass = z.enum(OPERATION_CLASSES);
@@ -205,7 +205,7 @@ const environment = z.object({
   hiddenCpuLimit: number.optional(),
   filesystem: text,
   fsyncP99Ns: number.nullable(),
-  qualifiers: z.array(ENVIRONMENT_QUALIFIER).optional(),
+  qualifiers: z.array(QUALIFIER).optional(),
   faultlineVersion: text,
   target: text,
   build: BUILD.optional(),

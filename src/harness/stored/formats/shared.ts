@@ -2,7 +2,6 @@
 import { z } from "zod";
 import { API_ROWS } from "../../model/api-rows.ts";
 import { BUILD_ORIGINS, type BuildIdentity } from "../../model/build.ts";
-import { CAVEAT_NAMES } from "../../model/caveats.ts";
 import { DOUBT_CAUSES, type DoubtCause } from "../../model/doubts.ts";
 import { ERROR_CLASSES } from "../../model/etcd-errors.ts";
 import { type Failure, LIVENESS_CAUSES } from "../../model/failure.ts";
@@ -14,7 +13,7 @@ import { DEVIATIONS, PROFILES, type StoreTraits } from "../../model/store-traits
 import type { Threshold } from "../../model/threshold.ts";
 import { WAIVER_NAMES } from "../../policy/waivers.ts";
 import { type Format, format, number, text, texts } from "./format.ts";
-import { VALUE_QUALIFIER } from "./qualifiers.ts";
+import { QUALIFIER } from "./qualifiers.ts";
 
 export const UNIT: Format<MetricUnit> = format(
   z.enum(["ns", "share", "per-second", "bytes", "count", "bytes-per-hour", "count-per-hour", "ns-per-hour"]),
@@ -109,9 +108,17 @@ const evidence = z.object({
   window: z.object({ startNs: number, endNs: number }).optional(),
   coverage: coverage.optional(),
   advice: text.optional(),
-  isRemark: z.literal(true).optional(),
-  asCaveat: z.enum(CAVEAT_NAMES).optional(),
-  qualifiers: z.array(VALUE_QUALIFIER).optional(),
+  asCaveat: z
+    .enum([
+      "shared-node",
+      "limited-by-harness",
+      "limited-by-host",
+      "cpu-limit",
+      "steps-disagree",
+      "unconfirmed-capacity",
+    ])
+    .optional(),
+  qualifiers: z.array(QUALIFIER).optional(),
   waived: z.object({ by: z.enum(WAIVER_NAMES), kind, count: number.optional() }).optional(),
 });
 

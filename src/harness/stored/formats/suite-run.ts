@@ -5,7 +5,7 @@ import { CHANGE_KINDS } from "../../model/fit.ts";
 import type { EntryComparison, SuiteHost, SuiteMetric, SuiteRun } from "../../model/suite-run.ts";
 import { type Format, fileName, format, innerPath, number, text, texts, timestamp } from "./format.ts";
 import { BISECT_COMMANDS, COMMIT_LOG, ONSET, SLOWER_FUNCTION, SUITE_BISECTION } from "./onset.ts";
-import { VALUE_QUALIFIER } from "./qualifiers.ts";
+import { QUALIFIER } from "./qualifiers.ts";
 import { BUILD, COMPARISON, EVIDENCE, OUTCOME, UNIT } from "./shared.ts";
 
 const host = z.object({ cpu: text, cores: number, node: text, filesystem: text, usableCores: number.optional() });
@@ -22,7 +22,7 @@ export const SUITE_METRIC: Format<SuiteMetric> = format(
     revision: number.optional(),
     path: z.enum(["direct", "embedded", "toxiproxy"]).optional(),
     origin: z.enum(BUILD_ORIGINS).optional(),
-    qualifiers: z.array(VALUE_QUALIFIER).optional(),
+    qualifiers: z.array(QUALIFIER).optional(),
     caveat: text.optional(),
   }),
 );

@@ -10,6 +10,7 @@ import { DEVIATIONS } from "../../model/store-traits.ts";
 import { WAIVER_NAMES } from "../../policy/waivers.ts";
 import type { StoredVerdict } from "../upgrade/causes.ts";
 import { type Format, format, number, numbers, text, texts } from "./format.ts";
+import { QUALIFIER } from "./qualifiers.ts";
 import { COMPARISON, EVIDENCE, FAILURE, OUTCOME, TRAITS, UNIT, WINDOW } from "./shared.ts";
 
 const verdict = z.enum(["valid", "invalid", "unknown"]);
@@ -98,12 +99,7 @@ const threshold = z.object({
   onlyInStalls: z.literal(true).optional(),
   cpuLimit: number.optional(),
   isCpuLimitHidden: z.literal(true).optional(),
-  isIncomplete: z.literal(true).optional(),
-  hidesCalls: z.literal(true).optional(),
-  isLowerBound: z.literal(true).optional(),
-  isSparse: z.literal(true).optional(),
-  lacksMetrics: z.literal(true).optional(),
-  partial: z.object({ coveredNs: number, phaseNs: number, instead: text }).optional(),
+  qualifiers: z.array(QUALIFIER).optional(),
 });
 
 const knownBug = z.object({

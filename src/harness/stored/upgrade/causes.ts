@@ -27,7 +27,7 @@ import {
   withSeriesFacts,
   withVerdictFacts,
 } from "./facts.ts";
-import { typedMetric, withTypedCaveats } from "./qualifiers.ts";
+import { typedMetric, typedThreshold, withTypedCaveats } from "./qualifiers.ts";
 import { rewordedCheck, rewordedEvidence, rewordedHeadline } from "./wording.ts";
 
 /** Releases up to 2d1094b stored no outcome. */
@@ -76,7 +76,8 @@ export function typedVerdict(verdict: StoredVerdict): Verdict {
   const stored = verdict.outcome ?? outcomeOfExitCode(verdict);
   const outcome = mapEvidence(stored, typedEvidence);
   const checks = verdict.checks.map(typedCheck);
-  const typed = withVerdictFacts({ ...verdict, outcome: withFailures(outcome, verdict), checks });
+  const thresholds = verdict.thresholds && { thresholds: verdict.thresholds.map(typedThreshold) };
+  const typed = withVerdictFacts({ ...verdict, ...thresholds, outcome: withFailures(outcome, verdict), checks });
   return rewordedHeadline(typed, stored.reasons);
 }
 

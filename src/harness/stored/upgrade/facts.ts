@@ -91,7 +91,7 @@ export function withExample(evidence: Evidence): Evidence {
 
 /** For the evidence of a suite run as a whole, whose entries are `runs`. */
 export function withSeriesFacts(evidence: Evidence, runs: readonly SuiteEntry[]): Evidence {
-  const { kind, subject, summary, isRemark } = evidence;
+  const { kind, subject, summary } = evidence;
   const run = runs.find(
     ({ plan, target }) =>
       (kind === "regression" && subject.endsWith(` of ${plan} on ${target}`)) ||
@@ -101,7 +101,7 @@ export function withSeriesFacts(evidence: Evidence, runs: readonly SuiteEntry[])
   const suspected = runs
     .filter(({ plan, target }) => lines.some((line) => line.includes(` of ${plan} on ${target}: `)))
     .map(({ plan, target }) => ({ plan, target }));
-  const replaced = isRemark && / continues the series of (.+), which it replaced$/s.exec(summary)?.[1];
+  const replaced = kind === "warning" && / continues the series of (.+), which it replaced$/s.exec(summary)?.[1];
   return {
     ...(run && { entry: { plan: run.plan, target: run.target } }),
     ...(suspected.length > 0 && { suspected }),

@@ -1,16 +1,21 @@
 /**
- * Recovers qualifiers from the caveats and warnings of releases up to 0.5.0, which stored only sentences. A sentence
- * that is not recognized is kept, and displayed as it is.
+ * Recovers the qualifiers of earlier releases. Up to 0.10.0, a threshold's result and a warning had flags in their
+ * place. Up to 0.5.0, there were only sentences, and one that is not recognized is kept and displayed as it is.
  */
+
 import { withSaturationCauses } from "../../metrics/limits.ts";
+import { measureOf } from "../../metrics/measures.ts";
 import type { Evidence } from "../../model/outcome.ts";
-import { type EnvironmentQualifier, qualifiersField, type ValueQualifier } from "../../model/qualifiers.ts";
+import { caveatNote } from "../../model/qualifier-fields.ts";
+import { type PlainKind, type Qualifier, REMARK, requalified, withQualifiers } from "../../model/qualifiers.ts";
 import type { Environment, Samples } from "../../model/samples.ts";
 import type { SuiteMetric } from "../../model/suite-run.ts";
+import type { ThresholdResult } from "../../model/threshold.ts";
+import { QUALIFIER } from "../formats/qualifiers.ts";
 import { withPath } from "./facts.ts";
 import { FORMER_SHARED_NODE, formerFieldsOf, rewordedEnvironment } from "./wording.ts";
 
-const PHRASES: ReadonlyMap<string, ValueQualifier> = new Map<string, ValueQualifier>([
+const PHRASES: ReadonlyMap<string, Qualifier> = new Map<string, Qualifier>([
   ["stalls of the host affected most of its interval", { kind: "host-stall", isMostOfInterval: true }],
   [
     "its interval also had a stall of the host, which need not be the cause",
@@ -27,7 +32,7 @@ const PHRASES: ReadonlyMap<string, ValueQualifier> = new Map<string, ValueQualif
   ],
 ]);
 
-const WARNINGS: readonly (readonly [RegExp, (first: string, second: string) => EnvironmentQualifier])[] = [
+const WARNINGS: readonly (readonly [RegExp, (first: string, second: string) => Qualifier])[] = [
   [
     /^(.*): the load generator was the bottleneck \((\d+) % busy\)/s,
     (phase, percent) => ({ kind: "generator-saturated", phase, busyPercent: Number(percent) }),
@@ -49,6 +54,35 @@ const WARNINGS: readonly (readonly [RegExp, (first: string, second: string) => E
   [/^the run was killed or did not finish: /, () => ({ kind: "killed" })],
 ];
 
+/** The first row whose flags a threshold's result all has gives the kind of its doubt. */
+const FLAGS: readonly (readonly [PlainKind, ...string[]])[] = [
+  ["hidden-calls", "hidesCalls"],
+  ["unseen-calls", "isIncomplete"],
+  ["idle-gap", "isSparse"],
+  ["unreported-member", "isLowerBound", "lacksMetrics"],
+  ["lower-bound", "isLowerBound"],
+  ["no-metrics", "lacksMetrics"],
+  ["only-in-stalls", "onlyInStalls"],
+];
+const OBSOLETE_FIELDS = ["hidesCalls", "isIncomplete", "isSparse", "isLowerBound", "lacksMetrics", "partial"];
+
+export function typedThreshold(stored: ThresholdResult & { readonly partial?: object }): ThresholdResult {
+  const { figure, cpuLimit: cores, isCpuLimitHidden: isHidden, partial } = stored;
+  const [flagged] = FLAGS.find(([, ...flags]) => flags.every((flag) => flag in stored)) ?? [];
+  const kind = flagged === "lower-bound" && measureOf(figure)?.isOutage ? "unended-outage" : flagged;
+  const candidates = [
+    { kind },
+    { kind: "cpu-limit", cores, ...(isHidden && { isHidden }) },
+    { ...partial, kind: "before-faults" },
+  ];
+  const kept = Object.fromEntries(Object.entries(stored).filter(([key]) => !OBSOLETE_FIELDS.includes(key)));
+  // A candidate is a qualifier only if the result has its facts.
+  return withQualifiers(
+    kept as typeof stored,
+    candidates.flatMap((one) => QUALIFIER.safeParse(one).data ?? []),
+  );
+}
+
 export function typedSamples(samples: Samples): Samples {
   const typed = { ...samples, environment: typedEnvironment(samples.environment) };
   return samples.environment.qualifiers === undefined ? withSaturationCauses(typed) : typed;
@@ -56,7 +90,7 @@ export function typedSamples(samples: Samples): Samples {
 
 export function typedEnvironment(stored: Environment): Environment {
   const { warnings = [] } = formerFieldsOf(stored);
-  return rewordedEnvironment({ ...qualifiersField(warnings.map(qualifierOfWarning)), ...withPath(stored) });
+  return rewordedEnvironment(requalified(withPath(stored), stored.qualifiers ?? warnings.map(qualifierOfWarning)));
 }
 
 export function typedMetric(metric: SuiteMetric): SuiteMetric {
@@ -66,20 +100,23 @@ export function typedMetric(metric: SuiteMetric): SuiteMetric {
 }
 
 export function withTypedCaveats(evidence: Evidence): Evidence {
-  const { subject, kind, qualifiers } = evidence;
-  const { caveats } = formerFieldsOf(evidence);
-  if (kind === "warning" && subject === FORMER_SHARED_NODE) return { ...evidence, asCaveat: "shared-node" };
-  if (qualifiers !== undefined || caveats === undefined) return evidence;
-  return { ...evidence, qualifiers: caveats.map(qualifierOfPhrase) };
+  const { subject, kind, summary, qualifiers, asCaveat } = evidence;
+  const { caveats = [] } = formerFieldsOf(evidence);
+  const name = kind === "warning" && subject === FORMER_SHARED_NODE ? "shared-node" : asCaveat;
+  const note = name && caveatNote(name === "cpu-limit" ? "limited-by-cpu" : name, subject, summary);
+  return withQualifiers({ ...note, ...evidence }, [
+    ...(qualifiers === undefined ? caveats.map(qualifierOfPhrase) : []),
+    ...("isRemark" in evidence ? REMARK.qualifiers : []),
+  ]);
 }
 
-function qualifierOfPhrase(text: string): ValueQualifier {
+function qualifierOfPhrase(text: string): Qualifier {
   // Its durations were rounded for display.
   if (text.startsWith("it covers only the first ")) return { kind: "legacy", text, of: "before-faults" };
   return PHRASES.get(text) ?? { kind: "legacy", text };
 }
 
-function qualifierOfWarning(text: string): EnvironmentQualifier {
+function qualifierOfWarning(text: string): Qualifier {
   for (const [pattern, qualifierOf] of WARNINGS) {
     const [match, first = "", second = ""] = pattern.exec(text) ?? [];
     if (match !== undefined) return qualifierOf(first, second);

@@ -69,7 +69,7 @@ export function rewordedEvidence(evidence: Evidence): Evidence {
     summary: withPhrasesReplaced(summary, [evidence]),
     ...(details && { details: details.map((line) => withPhrasesReplaced(line, [evidence])) }),
   };
-  return withCoverageText(reworded(evidence, replaced, ["rewording", "caveats"]));
+  return withCoverageText(reworded(evidence, replaced, ["rewording", "caveats", "isRemark"]));
 }
 
 /** This sentence had no `shown`, because it was displayed from `coverage`. The names of a run may precede it. */

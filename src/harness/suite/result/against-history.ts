@@ -15,6 +15,7 @@ import {
 } from "../../metrics/trends/standing.ts";
 import { formatChange, formatMetric, plural } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
+import { REMARK } from "../../model/qualifiers.ts";
 import {
   type BaselineThreshold,
   baselineSubject,
@@ -149,7 +150,7 @@ function renameRemarks(tracked: readonly SeriesStanding[]): readonly Evidence[] 
     subject: `${SERIES_OF} ${plan}`,
     kind: "warning",
     summary: `${plan} continues the series of ${before}, which had the same plan`,
-    isRemark: true,
+    ...REMARK,
     replacedTargets: [],
   }));
 }
@@ -206,7 +207,7 @@ function targetChangeWarnings(tracked: readonly SeriesStanding[]): readonly Evid
     const warning: Evidence = { subject: `${SERIES_OF} ${run.target}`, kind: "warning", summary };
     warnings.set(
       summary,
-      targetChange.isContinued ? { ...warning, isRemark: true, replacedTargets: targetChange.gone } : warning,
+      targetChange.isContinued ? { ...warning, ...REMARK, replacedTargets: targetChange.gone } : warning,
     );
   }
   return [...warnings.values()];

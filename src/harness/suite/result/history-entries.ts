@@ -7,7 +7,7 @@ import { hashedBuildText } from "../../model/build.ts";
 import { EXIT } from "../../model/exit.ts";
 import { fitWarning, unfitText } from "../../model/fit.ts";
 import { ABOUT_RUN, about, type Evidence, headlineOf, sourceName } from "../../model/outcome.ts";
-import { qualifiersField } from "../../model/qualifiers.ts";
+import { requalified } from "../../model/qualifiers.ts";
 import type { Shard, SuiteEntry, SupersededRun } from "../../model/suite-run.ts";
 import { evidenceKey, mergeEvidence } from "../../policy/series.ts";
 import { covers, WAIVER_LIMITS, waive } from "../../policy/waivers.ts";
@@ -182,11 +182,8 @@ function thresholdEvidence(ended: readonly Attempt[]): readonly Evidence[] {
   return [...new Set(ended.flatMap(({ missed }) => missed))].flatMap((text): readonly Evidence[] => {
     const misses = ended.filter(({ missed }) => missed.includes(text));
     const results = misses.flatMap(({ evidence }) => evidence.filter((one) => sourceName(one, "threshold") === text));
-    const topic = {
-      ...about("threshold", text),
-      ...qualifiersField(results.flatMap(({ qualifiers = [] }) => qualifiers)),
-      details: results.map((one) => one.summary),
-    };
+    const qualifiers = results.flatMap((one) => one.qualifiers ?? []);
+    const topic = requalified({ ...about("threshold", text), details: results.map((one) => one.summary) }, qualifiers);
     const summary = `${text}: missed in ${misses.length} of ${ended.length} runs`;
     if (misses.length >= MAJORITY) return results.length > 0 ? [{ ...topic, kind: "threshold", summary }] : [];
     if (misses.some((one) => hasMissedWidely(one, text))) {

@@ -1,6 +1,7 @@
 /** Evidence that a suite run was compared with only a part of its history, which can hide an old regression. */
 
 import type { Evidence } from "../../model/outcome.ts";
+import { REMARK } from "../../model/qualifiers.ts";
 import type { HistoryGate } from "../../model/suite-run.ts";
 import { ignoredLinesText, type SuiteHistory, skippedLinesText } from "../../stored/suite-history.ts";
 
@@ -16,7 +17,7 @@ export function omissionEvidence(history: SuiteHistory, gate: HistoryGate | unde
   const evidence: Evidence[] = [];
   // A line that a crash has torn stays in the file for good, so it must not be prominent in every later result.
   if (unreadableLines.length > 0)
-    evidence.push({ subject: SUBJECT, kind: "warning", summary: skippedLinesText(unreadableLines), isRemark: true });
+    evidence.push({ subject: SUBJECT, kind: "warning", summary: skippedLinesText(unreadableLines), ...REMARK });
   if (ignoredLines === undefined) return evidence;
   const ignored = { subject: SUBJECT, summary: ignoredLinesText(history) };
   const isGated = gate !== undefined && (gate.failsOnRegression || gate.thresholds.length > 0);

@@ -14,6 +14,7 @@ import {
   type Outcome,
   withPrefix,
 } from "../../model/outcome.ts";
+import { caveatNote } from "../../model/qualifier-fields.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { evaluateSeries } from "../../policy/series.ts";
 import { waive } from "../../policy/waivers.ts";
@@ -130,7 +131,7 @@ function noiseWarning(runs: readonly SuiteEntry[]): readonly Evidence[] {
   const noisy = new Set(runs.filter(({ noisyFigures }) => noisyFigures !== undefined).map(runSubject));
   if (noisy.size === 0) return [];
   const summary = `Timed on a shared node, so thresholds on timing do not gate and metrics enter no baseline: ${[...noisy].join(", ")}`;
-  return [{ subject: "shared node", kind: "warning", summary, asCaveat: "shared-node" }];
+  return [caveatNote("shared-node", "shared node", summary)];
 }
 
 function evidenceOfEntry(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly Evidence[] {
@@ -178,7 +179,7 @@ function searchEvidence(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly 
 
 /** For example "19 of 21 passed, 2 known, 1 warning". */
 export function countsText(runs: readonly SuiteEntry[], { notes }: Outcome): string {
-  const warnings = distinctWarnings(notes.filter(({ asCaveat }) => asCaveat === undefined)).length;
+  const warnings = distinctWarnings(notes).length;
   const count = (outcome: SuiteEntry["outcome"]): number => runs.filter((one) => one.outcome === outcome).length;
   const others = (["failed", "inconclusive", "skipped", "known"] as const).filter((outcome) => count(outcome) > 0);
   return [

@@ -1,7 +1,7 @@
 /** Selects and aggregates the metrics that a suite's history tracks of an entry. */
 import { methodOf } from "../../metrics/method.ts";
 import { withTimeouts } from "../../metrics/metrics.ts";
-import { metricFields } from "../../model/qualifier-texts.ts";
+import { metricFields } from "../../model/qualifier-fields.ts";
 import type { BaselineThreshold, SuiteMetric } from "../../model/suite-run.ts";
 import type { Attempt } from "../attempt.ts";
 import type { EntrySpec, PortableEntry } from "../entry.ts";

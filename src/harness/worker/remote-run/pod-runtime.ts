@@ -3,7 +3,7 @@
 import { ToxiproxyClient } from "../../../toxiproxy/client.ts";
 import type { LaunchError } from "../../cluster/cluster.ts";
 import { withOwnNode } from "../../host/environment.ts";
-import { type EnvironmentQualifier, withEnvironmentQualifiers } from "../../model/qualifiers.ts";
+import { type Qualifier, withQualifiers } from "../../model/qualifiers.ts";
 import type { Runtime, RuntimeOptions } from "../../run/launch/model.ts";
 import { launchInPods } from "../../runtimes/kubernetes/hosting/host.ts";
 import { layoutOf, type MemberPod } from "../../runtimes/kubernetes/hosting/layout.ts";
@@ -23,7 +23,7 @@ export async function podRuntime(
   const members = layout.pods.filter((pod) => pod.group === group);
   const nodeOf = ({ name }: MemberPod): string | undefined => placements[name]?.node;
   const nodes = new Set(members.map(nodeOf)).size;
-  const crowding: readonly EnvironmentQualifier[] =
+  const crowding: readonly Qualifier[] =
     nodes < members.length ? [{ kind: "too-few-nodes", members: members.length, nodes }] : [];
   return {
     label: builds.initial.label,
@@ -47,7 +47,7 @@ export async function podRuntime(
       });
       return {
         cluster,
-        machine: withEnvironmentQualifiers(withOwnNode(machine, builds.initial), crowding),
+        machine: withQualifiers(withOwnNode(machine, builds.initial), crowding),
         runsAs: `pods (Kubernetes ${kubernetesVersion})`,
       };
     },

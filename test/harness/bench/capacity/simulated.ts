@@ -16,7 +16,7 @@ import { STANDARD_PERCENTILES } from "../../../../src/harness/model/metric.ts";
 import { OPERATION_CLASSES } from "../../../../src/harness/model/operations.ts";
 import { ABOUT_RUN, decideOutcome, type Evidence, interruptEvidence } from "../../../../src/harness/model/outcome.ts";
 import type { Phase, Plan } from "../../../../src/harness/model/plan.ts";
-import { qualifiersField } from "../../../../src/harness/model/qualifiers.ts";
+import { requalified } from "../../../../src/harness/model/qualifiers.ts";
 import type { Samples } from "../../../../src/harness/model/samples.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
@@ -178,7 +178,7 @@ function samplesOf(plan: Plan, rate: number, behaviour: Behaviour): Samples {
     durationNs,
     environment: {
       ...machine,
-      ...qualifiersField(saturated),
+      ...requalified({}, saturated),
       faultlineVersion: "0",
       target: "a simulated store",
       proxy: "none",

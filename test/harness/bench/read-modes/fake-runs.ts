@@ -13,7 +13,7 @@ import type { OperationRecord } from "../../../../src/harness/model/history.ts";
 import { classified, decideOutcome, kindOfExitCode } from "../../../../src/harness/model/outcome.ts";
 import { memberNames, type Phase, type Plan } from "../../../../src/harness/model/plan.ts";
 import { hasProxies, plannedPath } from "../../../../src/harness/model/proxies.ts";
-import { qualifiersField } from "../../../../src/harness/model/qualifiers.ts";
+import { requalified } from "../../../../src/harness/model/qualifiers.ts";
 import { roundTripWarning } from "../../../../src/harness/model/round-trip-warning.ts";
 import { isSiteChoice, membersAt } from "../../../../src/harness/model/topology.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
@@ -204,7 +204,7 @@ export function runOf(
     proxy,
     path: plannedPath(plan),
     roundTrips,
-    ...qualifiersField(saturatesGenerator ? saturated : []),
+    ...requalified({}, saturatesGenerator ? saturated : []),
   };
   const outcome = decideOutcome(
     ["run"],

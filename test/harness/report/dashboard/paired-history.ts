@@ -2,7 +2,7 @@
 import { Prng } from "../../../../src/base/prng.ts";
 import { conclude } from "../../../../src/harness/bench/compare/conclude.ts";
 import { evidenceOf, isNotable } from "../../../../src/harness/model/outcome.ts";
-import type { ValueQualifier } from "../../../../src/harness/model/qualifiers.ts";
+import type { Qualifier } from "../../../../src/harness/model/qualifiers.ts";
 import { comparisonRecord } from "../../../../src/harness/suite/kinds/comparison-record.ts";
 import type { DecidedSuiteRun } from "../../../../src/harness/suite/result/outcome.ts";
 import { CAPACITY, CPU, findingsOf, normal, pairOf } from "../../bench/compare/simulated.ts";
@@ -19,7 +19,7 @@ export interface Night {
   /** Further lines of the suite file. An entry under `plans` measures `p99Ms`. */
   readonly more?: string;
   readonly p99Ms?: number;
-  readonly qualifiers?: readonly ValueQualifier[];
+  readonly qualifiers?: readonly Qualifier[];
 }
 
 export function times(count: number, night: Night): Night[] {

@@ -37,7 +37,7 @@ function evaluate({ elections = [], latency = { continuedNs: 0, slowdowns: [] },
   const facts = { plan: PLAN, members: ["n1"], events, samples, recoveryNs: 10 * S };
   const results = evaluateRunThresholds(readThresholds(PLAN).thresholds, samples, { staleness: [] });
   const passed = { checks: [], outcome: decideOutcome(["run"], [{ subject: "run", kind: "pass", summary: "" }]) };
-  const { outcome, thresholds } = gate(passed, results, (result) => isExplainedByStall(result, facts));
+  const { outcome, thresholds } = gate(passed, results, (result) => ({ isStalled: isExplainedByStall(result, facts) }));
   assert.equal(
     thresholds.some(({ verdict }) => verdict === "missed"),
     outcome.status === "FAIL",

@@ -80,6 +80,7 @@ test("0.5.0: a suite run is reworded in its outcome, its entries and their other
       kind: "warning",
       summary: "Timed on a shared node, so nothing gates",
       asCaveat: "shared-node",
+      qualifiers: [{ kind: "shared-node" }],
     },
   ]);
 });

@@ -1,7 +1,7 @@
 /** Says what a linearizable read costs over a serializable one. */
 
 import { usedAllCores, wasLimitedByHost } from "../../../metrics/limits.ts";
-import { type CaveatName, caveatOf } from "../../../model/caveats.ts";
+import { type CaveatKind, caveatOf } from "../../../model/caveats.ts";
 import { capitalize, formatDuration } from "../../../model/format.ts";
 import type { OperationClass } from "../../../model/operations.ts";
 import type { ClassSummary, IntervalSummary, Samples } from "../../../model/samples.ts";
@@ -78,7 +78,7 @@ function doubtText(summary: Measured, reads: readonly ClassSummary[]): string {
   return `; ${which} may be too high, because ${caveatOf(ofHost ?? "generator-late", "").cause}`;
 }
 
-function hostDoubtOf(summary: Measured): CaveatName | null {
+function hostDoubtOf(summary: Measured): CaveatKind | null {
   if (!isInterval(summary)) return null;
   if (wasLimitedByHost(summary)) return "host-stall";
   return usedAllCores(summary) ? "all-cores" : null;

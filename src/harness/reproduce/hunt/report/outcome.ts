@@ -1,4 +1,5 @@
 /** The outcome of a hunt, and its JSON. Each group of failures is evidence, and a pass needs enough conclusive runs. */
+
 import type { StopSignal } from "../../../model/events.ts";
 import { failureName, failureText, severestKind } from "../../../model/failure.ts";
 import { formatDuration, plural } from "../../../model/format.ts";
@@ -14,6 +15,7 @@ import {
   isFailure,
   type Outcome,
 } from "../../../model/outcome.ts";
+import { REMARK, withQualifiers } from "../../../model/qualifiers.ts";
 import { withDoubtsOfAccepted } from "../../../policy/accepted-doubts.ts";
 import { harmOfFailures } from "../../../policy/anomaly-classes.ts";
 import { type EvaluatedSeries, evaluateSeries } from "../../../policy/series.ts";
@@ -47,7 +49,7 @@ export function outcomeOfHunt(result: HuntResult, facts: HuntFacts): Outcome {
       (kind): Evidence => ({
         subject: problemText(kind.failure),
         kind: "warning",
-        isRemark: true,
+        ...REMARK,
         summary: `${problemText(kind.failure)}: ${rateText(kind, plans)}`,
         details: reproductionOf(kind, facts),
       }),
@@ -95,7 +97,7 @@ export function outcomeOfHunt(result: HuntResult, facts: HuntFacts): Outcome {
 
 /** The user cannot follow advice on a plan that the hunt has drawn. */
 function asRemark(evidence: Evidence): Evidence {
-  return evidence.kind === "warning" ? { ...evidence, isRemark: true } : evidence;
+  return evidence.kind === "warning" ? withQualifiers(evidence, REMARK.qualifiers) : evidence;
 }
 
 function whyNotCovered({ isWithinLimit, inconclusive, masked }: EvaluatedSeries, plans: number): string {
