@@ -2,11 +2,12 @@
 #
 #   docker build -f docker/Dockerfile --target etcd-ts -t etcd-ts:0.10.0 .     # then push it, or load it into the cluster's nodes
 #   kubectl create namespace etcd-ts &&
-#     kubectl -n etcd-ts apply -f docker/kubernetes/services.yaml -f docker/kubernetes/disruption-budget.yaml -f docker/kubernetes/statefulset.yaml
+#     kubectl -n etcd-ts apply -f docker/kubernetes/network-policy.yaml -f docker/kubernetes/services.yaml -f docker/kubernetes/disruption-budget.yaml -f docker/kubernetes/statefulset.yaml
 #   kubectl -n etcd-ts apply -f docker/kubernetes/service-monitor.yaml        # where the Prometheus operator runs
 #   kubectl -n etcd-ts apply -f docker/kubernetes/job.yaml                    # load and checks
 #
 # Use a new namespace: most objects are named etcd, and would replace those of another etcd, such as a Helm release's.
+# Keep port 2380 closed to other pods, with network-policy.yaml or with a policy of your own.
 # The members follow `kubectl scale`, and a pod that has lost its volume joins as a new member: see docs/etcd-ts/server.md.
 apiVersion: v1
 kind: ServiceAccount
@@ -35,39 +36,6 @@ roleRef:
 subjects:
   - kind: ServiceAccount
     name: etcd
----
-# Whatever reaches the peer port can act as a member, so only the members may. This needs a network plugin that enforces
-# policies.
-apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
-metadata:
-  name: etcd
-  labels:
-    app.kubernetes.io/name: etcd-ts
-    app.kubernetes.io/instance: etcd
-spec:
-  podSelector:
-    matchLabels:
-      app.kubernetes.io/name: etcd-ts
-      app.kubernetes.io/instance: etcd
-  policyTypes: [Ingress]
-  ingress:
-    - from:
-        - podSelector:
-            matchLabels:
-              app.kubernetes.io/name: etcd-ts
-              app.kubernetes.io/instance: etcd
-      ports:
-        - { protocol: TCP, port: 2380 }
-    # A policy closes every port that it does not name, so this rule leaves the others open, as for a metrics port or a
-    # sidecar. Policies add up: delete it if one of your own limits the clients. The client port has an entry of its
-    # own, because some plugins ignore endPort.
-    - ports:
-        - { protocol: TCP, port: 2379 }
-        - { protocol: TCP, port: 1, endPort: 2378 }
-        - { protocol: TCP, port: 2381, endPort: 65535 }
-        - { protocol: UDP }
-        - { protocol: SCTP }
 ---
 apiVersion: apps/v1
 kind: StatefulSet

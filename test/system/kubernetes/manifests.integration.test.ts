@@ -3,6 +3,7 @@
  * that they start.
  */
 import assert from "node:assert/strict";
+import { globSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import { consistencyProblems, probedPaths } from "./consistency.ts";
@@ -40,6 +41,18 @@ test("every manifest matches the schema of its kind", () => {
     "StatefulSet",
   ]);
   for (const manifest of manifests) assert.deepEqual(schemaProblems(manifest), [], manifest.kind);
+});
+
+test("the policy is applied only by name, and is part of each command that installs into a new namespace", () => {
+  const withPolicy = globSync("docker/kubernetes/*.yaml").filter((file) =>
+    /^kind: NetworkPolicy$/m.test(readFileSync(file, "utf8")),
+  );
+  assert.deepEqual(withPolicy, ["docker/kubernetes/network-policy.yaml"]);
+  for (const file of ["docker/kubernetes/statefulset.yaml", "docs/etcd-ts/server.md"]) {
+    const [, command = ""] = /kubectl create namespace etcd-ts &&\n(.*)/.exec(readFileSync(file, "utf8")) ?? [];
+    // The policy comes first, so that no member ever runs with its peer port open.
+    assert.match(command, /apply -f docker\/kubernetes\/network-policy\.yaml .*statefulset\.yaml/, file);
+  }
 });
 
 /** Matches the entries of maps whose keys are arbitrary. */

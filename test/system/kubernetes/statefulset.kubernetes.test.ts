@@ -46,7 +46,7 @@ function stepsUnderLoad(t: TestContext, report: () => Promise<WriterReport>) {
 
 test("a new StatefulSet", async (t) => {
   const set = new Deployment(await createNamespace(t, "statefulset"));
-  await set.apply(...SERVICES, STATEFULSET);
+  await set.apply("docker/kubernetes/network-policy.yaml", ...SERVICES, STATEFULSET);
   const three = await set.settle(3);
   assert.equal(new Set((await set.pods()).map(({ spec }) => spec.nodeName)).size, 3);
   const step = stepsUnderLoad(t, await set.startWriter());
