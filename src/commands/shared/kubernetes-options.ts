@@ -32,7 +32,10 @@ export const KUBE_OPTIONS: Declared<KubeOptions> = section("Kubernetes:", {
     `the container image that holds this build of faultline; required unless ${IMAGE_VARIABLE} is set`,
   ),
   kubeconfig: option("<file>", "the kubeconfig file (default: KUBECONFIG, or ~/.kube/config)"),
-  kubePullSecret: option("<file>", "a Docker config.json with the credentials for pulling images"),
+  kubePullSecret: option(
+    "<file>",
+    "a Docker config.json, of which the logins for the run's images are sent to the cluster",
+  ),
   kubeNodeSelector: repeatable("<label=value>", "use only nodes with this label; repeatable", addNodeLabel),
   kubeStartTimeout: option("<duration>", "how long a pod may stay pending (default: 5m)", parseTimeout),
   kubeRetryTimeout: option(

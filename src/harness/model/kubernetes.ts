@@ -13,7 +13,7 @@ export interface KubernetesOptions {
   readonly image?: string | undefined;
   /** The kubeconfig file. Default: those in KUBECONFIG, or else ~/.kube/config. */
   readonly kubeconfig?: string | undefined;
-  /** A Docker config.json with the credentials that nodes pull images with. Default: none. */
+  /** A Docker config.json, of which the logins for the run's images are sent to the cluster. Default: none. */
   readonly pullSecret?: string | undefined;
   /** The labels that a node must have to get pods. Default: any node. */
   readonly nodeSelector?: Readonly<Record<string, string>> | undefined;

@@ -90,7 +90,16 @@ export class RemoteRun {
 
     const name = `${plan.name}-${plan.seed}`;
     const permissions = RUN_PERMISSIONS;
-    const namespace = await RunNamespace.open({ settings, run: name, permissions, environment, log, signal });
+    const otherImages = pods.flatMap(({ images }) => images);
+    const namespace = await RunNamespace.open({
+      settings,
+      run: name,
+      otherImages,
+      permissions,
+      environment,
+      log,
+      signal,
+    });
     this.#namespace = namespace;
     log(`starting ${pods.length + 2} pods in the namespace ${namespace.name} of context ${settings.context}`);
     const token = randomBytes(32).toString("hex");

@@ -1,6 +1,5 @@
 /** The namespace that one command creates, keeps alive and deletes. Everything else that it creates is inside. */
 import { randomBytes } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { nodeClock } from "../../../../env/node/clock.ts";
 import { pause } from "../../../../env/poll.ts";
 import { PlanError } from "../../../plan/error.ts";
@@ -8,7 +7,6 @@ import { KubernetesApi, type RetryLimits } from "../api/api.ts";
 import { type ApiObject, type Explained, type List, type Metadata, type Pod, selecting } from "../api/objects.ts";
 import { BASE_PERMISSIONS, type Permission, PULL_SECRET_PERMISSION, requirePermissions } from "../api/permissions.ts";
 import { hasStatus, isTransient, KubernetesError, PodGoneError } from "../error.ts";
-import { PULL_SECRET } from "../pods/spec.ts";
 import { hasEnded, whyLost } from "../pods/status.ts";
 import { type ConnectionSettings, type KubernetesSettings, kubernetesSettings } from "../settings.ts";
 import {
@@ -24,6 +22,7 @@ import {
   resultsOf,
   standingOf,
 } from "./ownership.ts";
+import { pullSecretOf } from "./pull-secret.ts";
 import { NAMESPACES, observerOf, ownerOf, serverTime, sweepNamespaces } from "./sweep.ts";
 
 const DELETE_TIMEOUT_MS = 20_000;
@@ -55,6 +54,8 @@ interface NamespaceOptions {
   readonly settings: KubernetesSettings;
   /** Names what runs in the namespace, such as "quickstart", in the message of the run that cleans up after a kill. */
   readonly run: string;
+  /** The images that its pods run besides faultline's own. Default: none. */
+  readonly otherImages?: readonly string[];
   /** What the caller needs besides `BASE_PERMISSIONS`. */
   readonly permissions: readonly Permission[];
   readonly environment: NodeJS.ProcessEnv;
@@ -94,7 +95,8 @@ export class RunNamespace {
    */
   static async open(options: NamespaceOptions): Promise<RunNamespace> {
     const { settings, environment, log, signal } = options;
-    const secret = settings.pullSecret === undefined ? null : pullSecretOf(settings.pullSecret);
+    const images = [settings.image, ...(options.otherImages ?? [])];
+    const secret = settings.pullSecret === undefined ? null : pullSecretOf(settings.pullSecret, images, log);
     const api = new KubernetesApi(settings, environment, log);
     let namespace: RunNamespace | undefined;
     try {
@@ -302,19 +304,4 @@ async function readMetadata(api: KubernetesApi, name: string, signal: AbortSigna
 function nullIfExists(error: unknown): null {
   if (hasStatus(error, 409) && error.reason === "AlreadyExists") return null;
   throw error;
-}
-
-/** Only the file's `auths` are sent, because nodes cannot run its credential helpers. Throws `PlanError`. */
-function pullSecretOf(file: string): object {
-  let auths: Readonly<Record<string, object | null>>;
-  try {
-    auths = JSON.parse(readFileSync(file, "utf8"))?.auths ?? {};
-  } catch (error) {
-    const reason = error instanceof SyntaxError ? "it is not JSON" : (error as Error).message;
-    throw new PlanError(`--kube-pull-secret: cannot read ${file}: ${reason}`);
-  }
-  if (!Object.values(auths).some((entry) => Object.keys(entry ?? {}).length > 0))
-    throw new PlanError(`--kube-pull-secret: ${file} has no credentials under "auths"`);
-  const stringData = { ".dockerconfigjson": JSON.stringify({ auths }) };
-  return { metadata: { name: PULL_SECRET }, type: "kubernetes.io/dockerconfigjson", stringData };
 }
