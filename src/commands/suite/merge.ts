@@ -8,6 +8,7 @@ import { OPEN } from "../shared/open-page.ts";
 import { argument, option } from "../shared/option.ts";
 import { outOption, timeBetween } from "../shared/options.ts";
 import { outputOptions, TRACKER_OPTIONS } from "../shared/outputs.ts";
+import { Progress } from "../shared/progress.ts";
 
 const MAX_AGE_MAX_MS = 8760 * 3_600_000;
 
@@ -31,6 +32,8 @@ export const MERGE: Command = defineCommand({
   },
   async run({ folders, out, maxAge }) {
     const readHistory = incrementalReader();
-    return suiteRunResult(mergeFolders(folders, out, maxAge, readHistory), out, out, readHistory);
+    const progress = new Progress();
+    const merged = mergeFolders(folders, out, maxAge, readHistory, (text) => progress.log(text));
+    return suiteRunResult(merged, out, out, readHistory);
   },
 });

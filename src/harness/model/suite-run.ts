@@ -49,12 +49,24 @@ export interface SuiteRun {
    * The suite's rules for regressions. They are recorded because `merge` applies them without reading the suite file.
    */
   readonly gate?: HistoryGate;
+  /** The limits that were applied to its reports folder, recorded for the same reason. Absent up to 0.10.0. */
+  readonly keep?: Retention;
   /** The commit of each target that is built from git, unless one of its entries has a `build`. */
   readonly commits?: Readonly<Record<string, string>>;
   /** Only in a shard: the commits from which `merge` takes those behind a failure. */
   readonly commitLogs?: readonly CommitLog[];
   /** Absent unless a failure is new, and `bisect` can follow it. */
   readonly bisect?: SuiteBisection;
+}
+
+/** A suite's `keep` limits. */
+export interface Retention {
+  /** The number of suite runs whose folders are kept. Older ones remain in the history. */
+  readonly suiteRuns: number;
+  /** The number of folders kept for failed runs with the same plan, target, exit code and failures. */
+  readonly failuresPerKind: number;
+  /** The limit on the space that is allocated to the run folders of all suite runs together. */
+  readonly totalBytes: number;
 }
 
 /** One of `of` machines that share a suite run; `index` starts at 1. */

@@ -15,7 +15,7 @@ export class Abridger {
 
   /** The entries lose their headlines, their reports, their other attempts and most of their evidence. */
   abridge(suiteRun: SuiteRun): SuiteRun {
-    const { outcome, gate, runs, commitLogs: _logs, bisect: _bisect, ...kept } = suiteRun;
+    const { outcome, gate, runs, keep: _keep, commitLogs: _logs, bisect: _bisect, ...kept } = suiteRun;
     return {
       ...kept,
       ...(gate && { gate: this.#object(gate) }),

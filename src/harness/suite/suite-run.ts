@@ -12,12 +12,12 @@ import { resultOf, Series } from "../run/series/series.ts";
 import { removeConfined, requireConfined } from "../stored/confined-path.ts";
 import { DASHBOARD_FILE } from "../stored/reports-folder.ts";
 import { RUN_FILES } from "../stored/run-files.ts";
-import { appendSuiteRun } from "../stored/suite-history.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import type { Entry, Part } from "./entry.ts";
 import { writeCarryOver } from "./folder/carry-over.ts";
 import { addAttempt, addProbe, releaseOwnership } from "./folder/journal.ts";
 import { compressData, pruneSuiteRuns } from "./folder/retention.ts";
+import { storeSuiteRun } from "./folder/store.ts";
 import { leftOutBugEvidence, withBugPlansShuffled } from "./kinds/bug-plans.ts";
 import { entryKind, isSelfCheck, keepsFolder, kindOfRun, withKnown } from "./kinds/catalogue.ts";
 import { withOnsets } from "./onset/onsets.ts";
@@ -99,12 +99,8 @@ export async function concludeSuiteRun(
   const suiteRun =
     by === null && repositories ? await withCommits(decided, history?.suiteRuns ?? null, repositories) : decided;
   try {
-    if (by === null) {
-      appendSuiteRun(reportsDir, suiteRun);
-      pruneSuiteRuns(reportsDir, suite, (text) => progress.log(text));
-      writeDashboard(reportsDir, readHistory);
-    }
-    writeCarryOver(reportsDir, readHistory);
+    if (by === null) storeSuiteRun(suiteRun, { reportsDir, readHistory, log: (text) => progress.log(text) });
+    else writeCarryOver(reportsDir, readHistory);
     return suiteRun;
   } catch (error) {
     return decideSuiteRun(current, expected, [...all, systemErrorEvidence(error)]);
@@ -293,6 +289,7 @@ export class SuiteRunner {
       digest: digestOf(suite),
       ...(suite.label === null ? {} : { label: suite.label }),
       gate: this.#gate,
+      keep: suite.keep,
       machine: { ...machine, probes },
       runs: historyEntries({ suite: this.#share, seed, shard, program, attempts, whyNotRun, reportOf }),
     };
@@ -335,7 +332,8 @@ export class SuiteRunner {
     progress.log(attemptText(recorded));
     if (recorded.folder === null) return this.#removeFolder(attempt);
     if (!passed) await compressData(requireConfined(this.#folder, recorded.folder));
-    const hasDeleted = pruneSuiteRuns(reportsDir, suite, (text) => progress.log(text));
+    const current = { suite: suite.name, night: this.#opened.name, keep: suite.keep };
+    const hasDeleted = pruneSuiteRuns(current, { reportsDir, readHistory, log: (text) => progress.log(text) });
     // The dashboard must not link to what is gone, even if this suite run never ends.
     if (hasDeleted && existsSync(join(reportsDir, DASHBOARD_FILE)))
       writeDashboard(reportsDir, readHistory, this.#opened.name);

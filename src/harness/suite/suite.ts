@@ -1,6 +1,6 @@
 /** The model of a parsed suite: plans that each run on several targets, within a time budget. */
 import type { ProxyChoice } from "../model/plan.ts";
-import type { Acceptance, SuiteRun } from "../model/suite-run.ts";
+import type { Acceptance, Retention, SuiteRun } from "../model/suite-run.ts";
 import type { Entry, ListedEntry } from "./entry.ts";
 
 export interface Suite<Item = Entry> {
@@ -99,15 +99,6 @@ export interface KnownFailure {
   readonly reason?: string | undefined;
   /** The keys among `rule`, `class` and `stuck` that are written without a value, and so narrow nothing. */
   readonly blankKeys?: readonly string[];
-}
-
-export interface Retention {
-  /** The number of suite runs whose folders are kept. Older ones remain in the history. */
-  readonly suiteRuns: number;
-  /** The number of folders kept for failed runs with the same plan, target, exit code and failures. */
-  readonly failuresPerKind: number;
-  /** The limit on the space that is allocated to the run folders of all suite runs together. */
-  readonly totalBytes: number;
 }
 
 /** Command-line options that override the suite file. Null leaves the file's value. */

@@ -1,11 +1,13 @@
 /** `faultline merge` combines the results and report folders of several shards into one suite run. */
 import assert from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { test } from "node:test";
+import { randomBytes } from "node:crypto";
+import { existsSync, globSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { type TestContext, test } from "node:test";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "../../harness/suite/fake-runner.ts";
 import { Faultline, faultline } from "../../support/faultline.ts";
+import { faultlineInProcess } from "../../support/in-process.ts";
 import { temporaryFolder } from "../../support/resources.ts";
 import { assertShows, reasonsOf } from "../../support/shown.ts";
 import { runShard } from "./shards.ts";
@@ -62,4 +64,84 @@ test("a suite that fails on regressions has no verdict if its history does not f
   const [reason, ...others] = (JSON.parse(stdout) as SuiteRun).outcome?.reasons ?? [];
   assert.deepEqual([reason?.subject, reason?.cause, others], ["history", "not-comparable", []]);
   assert.match(reason?.summary ?? "", /history\.jsonl\D+\d+.*\bheap\b/);
+});
+
+/** Runs a shard for each of `keeps` in a new folder, as a CI job does. Each has five runs that end with `fate`. */
+async function shardsOfNight(t: TestContext, night: number, keeps: readonly string[], fate: ScriptedResult) {
+  const folders: string[] = [];
+  for (const [i, keep] of keeps.entries()) {
+    const fake = fakeSuiteRunner(t);
+    fake.startMs = Date.now() - (100 - night) * 60_000;
+    fake.spendsBudget = true;
+    const suite = await suiteOf(`name: own\nbudget: 10m\nmustFail: null\nsearch: [steady]\nkeep: { ${keep} }\n`);
+    const shard = { index: i + 1, of: keeps.length };
+    await fake.run(suite, (_, count) => ({ ...fate, tookMs: count === 5 ? 600_000 : 1 }), { shard });
+    folders.push(fake.reports);
+  }
+  return folders;
+}
+
+async function merge(out: string, shards: readonly string[]): Promise<SuiteRun> {
+  return JSON.parse((await faultlineInProcess("merge", ...shards, "--out", out, "--json")).stdout);
+}
+
+const foldersIn = (out: string): readonly string[] => globSync("*-own*", { cwd: out }).sort();
+
+test("merge applies the largest of each limit, and spares the first run of a lasting failure", async (t) => {
+  const out = fakeSuiteRunner(t).reports;
+  const keeps = ["suiteRuns: 2, failuresPerKind: 1", "suiteRuns: 1, failuresPerKind: 3"];
+  const nights: string[] = [];
+  for (const [i, fate] of [{}, BROKEN, BROKEN, BROKEN, BROKEN].entries()) {
+    const { night, runs } = await merge(out, await shardsOfNight(t, i, keeps, fate));
+    nights.push(night);
+    if (fate === BROKEN) assert.ok(existsSync(join(out, dirname(runs[0]?.report ?? ""), "data", "wal.gz")), night);
+  }
+  const runOf = (night: number, machine: number): string => `${nights[night]}/machine-${machine}/run-1/report.html`;
+  assert.deepEqual(globSync("*/**/*.html", { cwd: out }).sort(), [runOf(1, 1), runOf(3, 2), runOf(4, 1), runOf(4, 2)]);
+  assert.deepEqual(foldersIn(out), [nights[1], nights[3], nights[4]]);
+  assert.ok(readFileSync(join(out, "carry-over.txt"), "utf8").includes(`./${nights[1]}/night.jsonl\n`));
+
+  const passed = await merge(out, await shardsOfNight(t, 5, keeps, {}));
+  assert.deepEqual(foldersIn(out), [nights[4], passed.night]);
+});
+
+test("the total limits merged runs too, and the result links to no report that it has deleted", async (t) => {
+  const out = fakeSuiteRunner(t).reports;
+  const shards = await shardsOfNight(t, 0, ["total: 1MB", "total: 1MB"], BROKEN);
+  for (const shard of shards)
+    for (const page of globSync(join(shard, "*/run-1/report.html")))
+      writeFileSync(page, randomBytes(600_000), { flush: true });
+  const { night, runs } = await merge(out, shards);
+  const kept = [`${night}/machine-2/run-1/report.html`];
+  assert.deepEqual([globSync("*/**/*.html", { cwd: out }), runs.map(({ report }) => report)], [kept, kept]);
+});
+
+test("merge deletes nothing if a shard has no limits, and never a folder without a journal", async (t) => {
+  const out = fakeSuiteRunner(t).reports;
+  const night = (i: number) => shardsOfNight(t, i, ["suiteRuns: 1", "suiteRuns: 1"], {});
+  const withoutJournal = await merge(out, await night(0));
+  rmSync(join(out, withoutJournal.night, "night.jsonl"));
+  await merge(out, await night(1));
+  const shards = await night(2);
+  const history = join(shards[1] as string, "history.jsonl");
+  writeFileSync(history, JSON.stringify({ ...JSON.parse(readFileSync(history, "utf8")), keep: undefined }));
+  assert.equal((await merge(out, shards)).exitCode, 0);
+  assert.equal(foldersIn(out).length, 3);
+  const last = await merge(out, await night(3));
+  assert.deepEqual(foldersIn(out), [withoutJournal.night, last.night]);
+});
+
+test("the next merge deletes the folder of one that was killed while it copied", async (t) => {
+  const out = fakeSuiteRunner(t).reports;
+  const shards = await shardsOfNight(t, 0, ["", ""], BROKEN);
+  const killsItself = `import fs from "node:fs"; import { syncBuiltinESMExports } from "node:module";
+    const copy = fs.copyFileSync;
+    fs.copyFileSync = (...args) => { copy(...args); process.kill(process.pid, "SIGKILL"); };
+    syncBuiltinESMExports();`;
+  const preload = `--import=data:text/javascript,${encodeURIComponent(killsItself)}`;
+  assert.equal((await new Faultline(["merge", ...shards, "--out", out], [preload]).ended).signal, "SIGKILL");
+  assert.equal(foldersIn(out).length, 1);
+  const { night, runs } = await merge(out, shards);
+  assert.deepEqual(foldersIn(out), [night]);
+  assert.ok(existsSync(join(out, runs[0]?.report ?? "")));
 });

@@ -156,6 +156,9 @@ export const SUITE_RUN: Format<SuiteRun> = format(
     digest: text.optional(),
     label: text.optional(),
     gate: gate.optional(),
+    keep: z
+      .object({ suiteRuns: z.int().min(1), failuresPerKind: z.int().min(1), totalBytes: z.number().min(0) })
+      .optional(),
     commits: z.record(text, text).optional(),
     commitLogs: z.array(COMMIT_LOG).optional(),
     bisect: SUITE_BISECTION.optional(),

@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { durationError, parseDurationMs } from "../../../base/duration.ts";
 import { NEWEST_ETCD } from "../../model/newest-etcd.ts";
-import type { Acceptance } from "../../model/suite-run.ts";
+import type { Acceptance, Retention } from "../../model/suite-run.ts";
 import { parseLeniently } from "../../plan/coerce.ts";
 import { duration } from "../../plan/duration.ts";
 import { validationErrorsOf } from "../../plan/issues.ts";
@@ -10,7 +10,7 @@ import { forEditors, isFields, jsonSchemaOf } from "../../plan/json-schema.ts";
 import { withoutExtensions } from "../../plan/plan.ts";
 import type { PlanText } from "../../plan/text.ts";
 import type { ConformanceSettings, Part } from "../entry.ts";
-import type { KnownFailure, Retention } from "../suite.ts";
+import type { KnownFailure } from "../suite.ts";
 
 /** The parts that a suite file writes as lists of plans. */
 type ListPart = Extract<Part, "upgrades" | "plans" | "compare" | "hunts" | "search">;

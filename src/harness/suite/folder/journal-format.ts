@@ -3,12 +3,15 @@ import { z } from "zod";
 import type { OwnerProcess } from "../../host/owner.ts";
 import { DOUBT_CAUSES } from "../../model/doubts.ts";
 import type { SuiteHost } from "../../model/suite-run.ts";
-import { type Format, fileName, format, number, text, texts, timestamp } from "../../stored/formats/format.ts";
+import { type Format, format, innerPath, number, text, texts, timestamp } from "../../stored/formats/format.ts";
 import { BUILD, EVIDENCE, FAILURE } from "../../stored/formats/shared.ts";
 import { ENTRY_COMPARISON, HOST, SUITE_METRIC } from "../../stored/formats/suite-run.ts";
 import type { Attempt } from "../attempt.ts";
 import { PARTS } from "../entry.ts";
 import type { ProbeTimes } from "../run/host-probes.ts";
+
+/** The `asks` of a folder that `merge` wrote. It equals that of no suite, so such a folder is never resumed. */
+export const MERGED = "merge";
 
 /** The facts that are fixed when a suite run starts. */
 export interface JournalHeader {
@@ -73,7 +76,7 @@ const attempt = z.object({
   version: text.nullable(),
   build: BUILD.nullish(),
   bothBuilds: z.tuple([BUILD, BUILD]).optional(),
-  folder: fileName.nullable(),
+  folder: innerPath.nullable(),
   evidence: z.array(EVIDENCE).optional(),
   broken: texts,
   rules: z.record(text, texts).optional(),

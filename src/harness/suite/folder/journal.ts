@@ -42,6 +42,8 @@ export interface SuiteJournal {
   readonly host: JournalHeader["machine"] | null;
   /** The state of the process that last owned the suite run; `gone` if it gave that up. */
   readonly owner: OwnerState;
+  /** Whether that process has given it up, rather than being killed or still at work. */
+  readonly isReleased: boolean;
   /** The wall-clock time of the last line or heartbeat. */
   readonly modifiedMs: number;
 }
@@ -132,6 +134,7 @@ function readJournal(reportsDir: string, name: string): SuiteJournal | null {
     probes: lines.flatMap((line) => (line.type === "probe" ? [line.times] : [])),
     host: lines.find((line) => line.type === "host")?.machine ?? null,
     owner: owner?.type === "owner" ? stateOf(owner) : "gone",
+    isReleased: owner?.type !== "owner",
     modifiedMs: statSync(file).mtimeMs,
   };
 }

@@ -5,25 +5,22 @@ import { dirname, join, relative } from "node:path";
 import { EXIT } from "../../model/exit.ts";
 import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 import { pagesOf } from "../../report/dashboard/back-links.ts";
-import { writeDashboard } from "../../report/dashboard/write.ts";
 import { exitCodeOfError, RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
-import { filesIn, findConfined, requireConfined } from "../../stored/confined-path.ts";
+import { filesIn, findConfined, removeConfined, requireConfined } from "../../stored/confined-path.ts";
 import { refuseForeignFiles } from "../../stored/reports-folder.ts";
-import {
-  appendSuiteRun,
-  readSuiteHistory,
-  type SuiteHistoryReader,
-  skippedLinesText,
-} from "../../stored/suite-history.ts";
-import { mergeShards } from "../result/merge.ts";
+import { readSuiteHistory, type SuiteHistoryReader, skippedLinesText } from "../../stored/suite-history.ts";
+import type { Attempt } from "../attempt.ts";
+import { commonFields, mergeShards } from "../result/merge.ts";
 import { omissionEvidence } from "../result/omissions.ts";
 import { type DecidedSuiteRun, storageEvidence } from "../result/outcome.ts";
-import { writeCarryOver } from "./carry-over.ts";
-import { readJournals } from "./journal.ts";
+import { addAttempt, createJournal, readJournals, releaseOwnership } from "./journal.ts";
+import { MERGED } from "./journal-format.ts";
+import { pruneSuiteRuns } from "./retention.ts";
+import { storeSuiteRun } from "./store.ts";
 
 /**
- * Merges the last suite run in each of `folders` into a new folder in `out`, and appends it to the history there.
+ * Merges the last suite run in each of `folders` into a new folder in `out`, and stores it there as `suite` would.
  * Throws `RunError`, before anything is written, if the folders are not distinct runs of the same suite. A result
  * that cannot be stored does not pass, and keeps the shards' failures.
  */
@@ -32,6 +29,7 @@ export function mergeFolders(
   out: string,
   maxAgeMs: number,
   readHistory: SuiteHistoryReader,
+  log: (text: string) => void = () => undefined,
 ): DecidedSuiteRun {
   const found = folders.map((folder) => ({ folder, last: lastSuiteRun(folder) }));
   const [first] = found as [(typeof found)[number]];
@@ -51,26 +49,21 @@ export function mergeFolders(
     suiteRun: last,
     unfinished: unfinishedAfter(last, folder),
   }));
+  const reports = { reportsDir: out, readHistory, log };
   try {
-    const name = makeRunFolder(out, first.last.suite, new Date(first.last.startedAt));
+    const common = commonFields(shards.map(({ suiteRun }) => suiteRun));
+    const name = copyShards(shards, out, common.startedAt);
+    // As in a suite, the limits apply before the result is made, so that it links only to reports that remain.
+    pruneSuiteRuns({ suite: first.last.suite, night: name, ...common }, reports);
     const copied = shards.map((shard, i) => {
-      const { folder, suiteRun } = shard;
-      const into = join(name, `machine-${i + 1}`);
-      const copy = <Run extends HasReport>(run: Run): Run => withReport(run, folder, suiteRun, out, into);
-      const runs = suiteRun.runs.map((run) => ({
-        ...copy(run),
-        ...(run.superseded && { superseded: run.superseded.map(copy) }),
-        ...(run.previous && { previous: { ...run.previous, runs: run.previous.runs.map(copy) } }),
-      }));
-      // The page of a hunt or a comparison links to those of runs beside its folder.
-      for (const page of pagesOf(folder, suiteRun))
-        copyInto(out, join(into, relative(join(folder, suiteRun.night), page)), page);
-      return { ...shard, suiteRun: { ...suiteRun, runs } };
+      const moved = (report: string): string | null => {
+        const copy = join(name, machineFolder(i), relative(shard.suiteRun.night, report));
+        return isOwnReport(shard, report) && findConfined(out, copy, "file") !== null ? copy : null;
+      };
+      return { ...shard, suiteRun: withReports(shard.suiteRun, moved) };
     });
     const merged = mergeShards(copied, { ...context, name }, omissions);
-    appendSuiteRun(out, merged);
-    writeDashboard(out, readHistory);
-    writeCarryOver(out, readHistory);
+    storeSuiteRun(merged, reports);
     return merged;
   } catch (error) {
     if (exitCodeOfError(error) !== EXIT.environment) throw error;
@@ -107,26 +100,77 @@ function nameOf({ suite, faultlineVersion }: SuiteRun): string {
   return `a run of the suite ${suite} by faultline ${faultlineVersion}`;
 }
 
-function copyInto(out: string, inner: string, file: string): void {
-  const copy = requireConfined(out, inner);
-  mkdirSync(dirname(copy), { recursive: true });
-  copyFileSync(file, copy);
+interface Shard {
+  readonly folder: string;
+  readonly suiteRun: SuiteRun;
 }
 
-type HasReport = Pick<SuiteEntry, "report">;
+function machineFolder(index: number): string {
+  return `machine-${index + 1}`;
+}
 
-/** Copies a run's regular files from a shard into the merged folder, and returns the entry with the new path. */
-function withReport<Run extends HasReport>(
-  run: Run,
-  from: string,
-  { night }: SuiteRun,
-  out: string,
-  into: string,
-): Run {
-  const { report } = run;
-  if (report === null || !report.startsWith(`${night}/`) || findConfined(from, report, "file") === null)
-    return { ...run, report: null };
-  const destinationOf = (file: string): string => join(into, relative(join(from, night), file));
-  for (const file of filesIn(requireConfined(from, dirname(report)))) copyInto(out, destinationOf(file), file);
-  return { ...run, report: destinationOf(join(from, report)) };
+/**
+ * Copies the shards' runs into a new folder of `out`, and returns its name. The journal comes first, so that the next
+ * merge recognizes the folder if this one is killed. After an error, the folder is gone.
+ */
+function copyShards(shards: readonly Shard[], out: string, startedAt: string): string {
+  const { suite, seed = 0, faultlineVersion, machine } = (shards[0] as Shard).suiteRun;
+  const { probes: _, ...host } = machine;
+  const name = makeRunFolder(out, suite, new Date(startedAt));
+  const folder = requireConfined(out, name);
+  try {
+    createJournal(folder, { format: 1, suite, seed, startedAt, asks: MERGED, faultlineVersion, machine: host });
+    try {
+      for (const [i, shard] of shards.entries())
+        for (const attempt of copyShard(shard, folder, machineFolder(i))) addAttempt(folder, attempt);
+    } finally {
+      releaseOwnership(folder);
+    }
+  } catch (error) {
+    removeConfined(folder);
+    throw error;
+  }
+  return name;
+}
+
+/** Copies the regular files of the runs that a shard's result links to. Returns those runs, with their new folders. */
+function copyShard(shard: Shard, merged: string, into: string): readonly Attempt[] {
+  const { folder, suiteRun } = shard;
+  const root = join(folder, suiteRun.night);
+  const reports = suiteRun.runs
+    .flatMap((run) => [run, ...(run.superseded ?? []), ...(run.previous?.runs ?? [])])
+    .flatMap(({ report }) => (report !== null && isOwnReport(shard, report) ? report : []));
+  const files = new Set(reports.flatMap((report) => filesIn(requireConfined(folder, dirname(report)))));
+  const { attempts = [] } = readJournals(folder, suiteRun.suite).find(({ name }) => name === suiteRun.night) ?? {};
+  const byFolder = new Map(attempts.map((attempt) => [attempt.folder, attempt]));
+  const runOf = (file: string): Attempt | undefined => byFolder.get(relative(root, file).split("/")[0] as string);
+  const linked = new Set(reports.map((report) => runOf(join(folder, report))));
+  // The page of a hunt or a comparison links to those of runs beside its folder, which the journal does not list.
+  const pages = pagesOf(folder, suiteRun).filter((page) => runOf(page) === undefined || linked.has(runOf(page)));
+  for (const file of files.union(new Set(pages))) {
+    const copy = requireConfined(merged, join(into, relative(root, file)));
+    mkdirSync(dirname(copy), { recursive: true });
+    copyFileSync(file, copy);
+  }
+  return attempts.flatMap((one) =>
+    one.folder !== null && linked.has(one) ? { ...one, folder: join(into, one.folder) } : [],
+  );
+}
+
+function isOwnReport({ folder, suiteRun }: Shard, report: string): boolean {
+  return report.startsWith(`${suiteRun.night}/`) && findConfined(folder, report, "file") !== null;
+}
+
+/** Replaces the path of each report. */
+function withReports(suiteRun: SuiteRun, replace: (report: string) => string | null): SuiteRun {
+  const replaced = <Run extends Pick<SuiteEntry, "report">>(run: Run): Run => ({
+    ...run,
+    report: run.report === null ? null : replace(run.report),
+  });
+  const runs = suiteRun.runs.map((run) => ({
+    ...replaced(run),
+    ...(run.superseded && { superseded: run.superseded.map(replaced) }),
+    ...(run.previous && { previous: { ...run.previous, runs: run.previous.runs.map(replaced) } }),
+  }));
+  return { ...suiteRun, runs };
 }

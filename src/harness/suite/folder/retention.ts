@@ -7,6 +7,7 @@ import { leftAlone } from "../../host/owner.ts";
 import { EXIT } from "../../model/exit.ts";
 import { failureKey } from "../../model/failure.ts";
 import { formatBytes } from "../../model/format.ts";
+import type { Retention, SuiteRun } from "../../model/suite-run.ts";
 import {
   allocatedBytes,
   type ConfinedPath,
@@ -16,9 +17,11 @@ import {
   requireConfined,
 } from "../../stored/confined-path.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
+import type { SuiteHistoryReader } from "../../stored/suite-history.ts";
 import type { Attempt } from "../attempt.ts";
-import type { Retention, Suite } from "../suite.ts";
+import { firstRuns } from "./first-runs.ts";
 import { readJournals, type SuiteJournal } from "./journal.ts";
+import { MERGED } from "./journal-format.ts";
 
 /** The gzip level. The data is mostly zeros that the WAL preallocated, which the fastest level removes just as well. */
 const LEVEL = 1;
@@ -57,32 +60,61 @@ export async function compressData(folder: string): Promise<void> {
   }
 }
 
+export interface ReportsFolder {
+  readonly reportsDir: string;
+  readonly readHistory: SuiteHistoryReader;
+  /** Receives a line for each deletion. */
+  readonly log: (text: string) => void;
+}
+
 /**
- * Deletes what exceeds the suite's `keep` limits, and logs each deletion. Returns whether it deleted
- * anything. Throws system errors.
+ * Deletes what exceeds the `keep` limits of the current suite run, if it has any, from the folders that have a journal
+ * of its suite. Returns whether it deleted anything. Throws system errors.
  */
 export function pruneSuiteRuns(
-  reportsDir: string,
-  { name, keep }: Pick<Suite, "name" | "keep">,
-  log: (text: string) => void,
+  { suite, night, keep }: Pick<SuiteRun, "suite" | "night" | "keep">,
+  { reportsDir, readHistory, log }: ReportsFolder,
 ): boolean {
-  const remove = ({ path, bytes, limit }: Deletion): void => {
-    removeConfined(path);
-    log(`deleted ${path} (${formatBytes(bytes)}) to stay within keep.${limit}`);
-  };
-  const all = readJournals(reportsDir, name);
+  if (keep === undefined) return false;
+  const all = readJournals(reportsDir, suite);
   const doubtful = all.filter(mayRunElsewhere).map(({ folder }) => folder);
   for (const line of leftAlone("the suite run", doubtful)) log(line);
-  const journals = all.filter((journal) => !mayRunElsewhere(journal));
-  // A running suite run need not be the newest: another job may have started and ended since.
-  const old = journals.slice(0, -keep.suiteRuns).filter(({ owner }) => owner !== "running");
+  const halfCopied = all.filter((journal) => !mayRunElsewhere(journal) && isKilledMerge(journal));
+  for (const { folder } of halfCopied) {
+    removeConfined(folder);
+    log(`deleted ${folder}, which a killed merge had left incomplete`);
+  }
+  const journals = all.filter((journal) => !mayRunElsewhere(journal) && !isKilledMerge(journal));
+  const runs = journals.flatMap(runsIn);
+  const history = readHistory(reportsDir).suiteRuns.filter((one) => one.suite === suite);
+  const first = firstRuns(runs, history, keep.suiteRuns);
+  // The current or a running suite run need not be the newest: another job may have started and ended since.
+  const old = journals.slice(0, -keep.suiteRuns).filter(({ name, owner }) => name !== night && owner !== "running");
   const expired = old.filter(({ folder, attempts }) => !attempts.some((attempt) => wasShrunk(folder, attempt)));
-  for (const { folder } of expired)
-    remove({ path: folder, bytes: allocatedBytes(filesIn(folder)), limit: "suiteRuns" });
-  const kept = journals.filter((journal) => !expired.includes(journal));
-  const deletions = deletionsOf(kept.flatMap(runsIn), keep);
-  for (const deletion of deletions) remove(deletion);
-  return expired.length + deletions.length > 0;
+  const ofExpired = expired.flatMap((journal): readonly ConfinedPath[] => {
+    const own = runs.filter((run) => run.journal === journal);
+    return own.some((run) => first.has(run))
+      ? own.filter((run) => !first.has(run)).map(({ path }) => path)
+      : [journal.folder];
+  });
+  const kept = runs.filter((run) => first.has(run) || !expired.includes(run.journal));
+  const deletions = [
+    ...ofExpired.map((path) => ({ path, bytes: allocatedBytes(filesIn(path)), limit: "suiteRuns" })),
+    ...deletionsOf(
+      kept.map((run) => ({ ...measured(run), isFirst: first.has(run) })),
+      keep,
+    ),
+  ];
+  for (const { path, bytes, limit } of deletions) {
+    removeConfined(path);
+    log(`deleted ${path} (${formatBytes(bytes)}) to stay within keep.${limit}`);
+  }
+  return halfCopied.length + deletions.length > 0;
+}
+
+/** `merge` releases its folder before it appends to the history, so nothing refers to one that it still owned. */
+function isKilledMerge({ header, owner, isReleased }: SuiteJournal): boolean {
+  return header.asks === MERGED && !isReleased && owner !== "running";
 }
 
 /** A suite shrinks only the runs inside a hunt's folder, so this plan is the result of the user's own search. */
@@ -103,13 +135,15 @@ interface Sized {
 interface KeptRun extends Sized {
   /** Identifies how the run failed. Null if it passed. */
   readonly kind: string | null;
+  /** Set for the first run of a lasting failure, to which only `total` applies. */
+  readonly isFirst?: boolean;
   /** The parts that `BULK` names, which `bytes` includes. A hunt's folder has them for each of its runs. */
   readonly bulk: readonly (Sized & { readonly name: string })[];
 }
 
 interface Deletion extends Sized {
   /** The key of `keep` that requires it. */
-  readonly limit: "suiteRuns" | "failuresPerKind" | "total";
+  readonly limit: "failuresPerKind" | "total";
 }
 
 /**
@@ -128,9 +162,10 @@ export function deletionsOf(runs: readonly KeptRun[], { failuresPerKind, totalBy
   const newestFirst = runs.toReversed();
   const failures: KeptRun[] = [];
   for (const run of newestFirst.filter(({ kind }) => kind !== null)) {
-    const alike = failures.filter(({ kind }) => kind === run.kind).length;
+    const alike = failures.filter(({ kind, isFirst }) => kind === run.kind && !isFirst).length;
     const reportBytes = run.bulk.reduce((rest, { bytes }) => rest - bytes, run.bytes);
-    if (alike >= failuresPerKind) deletions.push({ path: run.path, bytes: run.bytes, limit: "failuresPerKind" });
+    if (alike >= failuresPerKind && !run.isFirst)
+      deletions.push({ path: run.path, bytes: run.bytes, limit: "failuresPerKind" });
     else if (admit(run, reportBytes)) failures.push(run);
   }
   const bulk = failures.flatMap((run) => run.bulk).sort((a, b) => BULK.indexOf(a.name) - BULK.indexOf(b.name));
@@ -139,16 +174,28 @@ export function deletionsOf(runs: readonly KeptRun[], { failuresPerKind, totalBy
   return deletions;
 }
 
-function runsIn({ folder, attempts }: SuiteJournal): readonly KeptRun[] {
+interface JournalRun {
+  readonly journal: SuiteJournal;
+  readonly startedAt: string;
+  readonly attempt: Attempt;
+  readonly path: ConfinedPath;
+}
+
+/** The runs that still have their folders, and that the limits apply to. */
+function runsIn(journal: SuiteJournal): readonly JournalRun[] {
+  const { folder, header, attempts } = journal;
   return attempts.flatMap((attempt) => {
     const path = attempt.folder === null ? null : findConfined(folder, attempt.folder, "folder");
-    if (path === null || wasShrunk(folder, attempt)) return [];
-    const files = filesIn(path);
-    const bulk = [...Map.groupBy(files, (file) => bulkPartOf(relative(path, file)))]
-      .filter(([part]) => part !== "")
-      .map(([part, own]) => ({ name: basename(part), path: requireConfined(path, part), bytes: allocatedBytes(own) }));
-    return [{ path, bytes: allocatedBytes(files), kind: kindOf(attempt), bulk }];
+    return path === null || wasShrunk(folder, attempt) ? [] : { journal, startedAt: header.startedAt, attempt, path };
   });
+}
+
+function measured({ path, attempt }: JournalRun): KeptRun {
+  const files = filesIn(path);
+  const bulk = [...Map.groupBy(files, (file) => bulkPartOf(relative(path, file)))]
+    .filter(([part]) => part !== "")
+    .map(([part, own]) => ({ name: basename(part), path: requireConfined(path, part), bytes: allocatedBytes(own) }));
+  return { path, bytes: allocatedBytes(files), kind: kindOf(attempt), bulk };
 }
 
 /** The start of a relative path up to the first name in `BULK`, such as "run-3/data". Empty if it has none. */

@@ -2,7 +2,7 @@
 
 import { type BuildIdentity, hashedBuildText, isSameSource } from "../../model/build.ts";
 import type { Evidence } from "../../model/outcome.ts";
-import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
+import { type Retention, runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { LEFT_OUT_BUGS_SUBJECT } from "../kinds/bug-plans.ts";
 import { withOnsets } from "../onset/onsets.ts";
 import { historyEvidence } from "./against-history.ts";
@@ -42,7 +42,7 @@ export function mergeShards(
 ): DecidedSuiteRun {
   const shards = results.toSorted((a, b) => (a.suiteRun.shard?.index ?? 1) - (b.suiteRun.shard?.index ?? 1));
   const suiteRuns = shards.map(({ suiteRun }) => suiteRun);
-  const { shard, outcome, exitCode, headline, commitLogs, bisect, ...first } = suiteRuns[0] as SuiteRun;
+  const { shard, outcome, exitCode, headline, commitLogs, bisect, keep, ...first } = suiteRuns[0] as SuiteRun;
   const evidence = shards.flatMap((one) => shardEvidence(one, shards, context));
   const isSound = evidence.every(({ kind }) => kind === "pass");
   // The only shard of a suite run has compared itself with its own history.
@@ -50,7 +50,7 @@ export function mergeShards(
   const merged = {
     ...first,
     night: context.name,
-    startedAt: suiteRuns.map(({ startedAt }) => startedAt).reduce((a, b) => (a < b ? a : b)),
+    ...commonFields(suiteRuns),
     tookMs: Math.max(...suiteRuns.map(({ tookMs }) => tookMs)),
     // If the shards are incomplete or do not belong together, keep their metrics out of the baseline.
     runs: isSound ? runs : runs.map(({ comparison: _, ...run }) => ({ ...run, figures: [] })),
@@ -64,6 +64,23 @@ export function mergeShards(
     context.history,
     suiteRuns.flatMap((one) => one.commitLogs ?? []),
   );
+}
+
+/**
+ * The earliest start, and the largest of each `keep` limit. A shard of an earlier release does not say what its suite
+ * keeps, and the merged suite run then has no limits.
+ */
+export function commonFields(shards: readonly SuiteRun[]): Pick<SuiteRun, "startedAt" | "keep"> {
+  const startedAt = shards.map((shard) => shard.startedAt).reduce((a, b) => (a < b ? a : b));
+  const keeps = shards.flatMap(({ keep }) => keep ?? []);
+  if (keeps.length < shards.length) return { startedAt };
+  const largest = (limit: keyof Retention): number => Math.max(...keeps.map((keep) => keep[limit]));
+  const keep = {
+    suiteRuns: largest("suiteRuns"),
+    failuresPerKind: largest("failuresPerKind"),
+    totalBytes: largest("totalBytes"),
+  };
+  return { startedAt, keep };
 }
 
 /** The shards' warnings about promises given up and bug plans left out, each once. A merge loads no suite. */

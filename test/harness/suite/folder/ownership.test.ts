@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { appendFileSync, existsSync, readFileSync, statSync, utimesSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
 import { releaseOwnership, takeOwnership } from "../../../../src/harness/suite/folder/journal.ts";
 import { pruneSuiteRuns } from "../../../../src/harness/suite/folder/retention.ts";
 import { fakeSuiteRunner, suiteOf } from "../fake-runner.ts";
@@ -56,7 +57,7 @@ test("a suite run is pruned once its owner has been silent for a week", async (t
 
 test("an owner has a heartbeat until it leaves, and a newer suite run does not displace its own", async (t) => {
   const { fake, journal } = await unfinished(t, OTHER_CONTAINER, 0);
-  await fake.run(SUITE, passes, { startOver: true });
+  const newer = await fake.run(SUITE, passes, { startOver: true });
   t.mock.timers.enable({ apis: ["setInterval"] });
   const beats = (): boolean => {
     utimesSync(journal, 0, 0);
@@ -64,7 +65,7 @@ test("an owner has a heartbeat until it leaves, and a newer suite run does not d
     return statSync(journal).mtimeMs > 0;
   };
   takeOwnership(dirname(journal));
-  pruneSuiteRuns(fake.reports, SUITE, assert.fail);
+  pruneSuiteRuns(newer, { reportsDir: fake.reports, readHistory: readSuiteHistory, log: assert.fail });
   assert.ok(beats());
   releaseOwnership(dirname(journal));
   assert.ok(!beats());

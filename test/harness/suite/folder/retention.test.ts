@@ -1,13 +1,13 @@
 /** Which run folders a suite deletes. */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, truncateSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, globSync, mkdirSync, readdirSync, renameSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import type { ConfinedPath } from "../../../../src/harness/stored/confined-path.ts";
 import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
 import { deletionsOf, pruneSuiteRuns } from "../../../../src/harness/suite/folder/retention.ts";
-import { FakeSuiteRunner, fakeSuiteRunner, suiteOf } from "../fake-runner.ts";
+import { FakeSuiteRunner, fakeSuiteRunner, type ScriptedResult, suiteOf } from "../fake-runner.ts";
 
 /** A run whose report takes 10 bytes. */
 function run(path: string, kind: string | null, parts: Readonly<Record<string, number>> = {}) {
@@ -45,14 +45,18 @@ test("a run that alone exceeds the total displaces nothing", () => {
 test("allocated blocks count, also in the runs of a hunt, and each deletion is logged", async (t) => {
   const fake = fakeSuiteRunner(t);
   const suite = await suiteOf("name: own\nbudget: 10m\nmustFail: null\nplans: [steady]\nkeep: { total: 1MB }\n");
-  const { night } = await fake.run(suite, () => ({ exitCode: 2, broken: ["watch"] }));
-  const folder = join(fake.reports, night, "run-1");
+  const suiteRun = await fake.run(suite, () => ({ exitCode: 2, broken: ["watch"] }));
+  const folder = join(fake.reports, suiteRun.night, "run-1");
   truncateSync(join(folder, "data", "wal.gz"), 64_000_000);
   const dense = join(folder, "trial", "data");
   mkdirSync(dense, { recursive: true });
   writeFileSync(join(dense, "db"), randomBytes(2_000_000), { flush: true });
   const logged: string[] = [];
-  pruneSuiteRuns(fake.reports, suite, (line) => logged.push(line));
+  pruneSuiteRuns(suiteRun, {
+    reportsDir: fake.reports,
+    readHistory: readSuiteHistory,
+    log: (line) => logged.push(line),
+  });
   assert.match(logged.join("\n"), /^deleted \S+\/run-1\/trial\/data \(.*B\) to stay within keep\.total$/);
   assert.deepEqual([dense, join(folder, "data"), join(folder, "report.html")].map(existsSync), [false, true, true]);
 });
@@ -70,9 +74,9 @@ test("old suite runs and repeated failures lose their folders, but stay in the h
     names,
   );
   const folders = readdirSync(fake.reports).filter((name) => names.includes(name));
-  assert.deepEqual(folders.sort(), names.slice(2).sort());
+  assert.deepEqual(folders.sort(), [names[0], ...names.slice(2)]);
   const pages = names.map((name, i) => existsSync(join(fake.reports, name, `run-${i + 1}`, "report.html")));
-  assert.deepEqual(pages, [false, false, false, true, true]);
+  assert.deepEqual(pages, [true, false, false, true, true]);
 });
 
 test("a shrunk run and a renamed suite run are spared, and displace no newer failure", async (t) => {
@@ -84,12 +88,70 @@ test("a shrunk run and a renamed suite run are spared, and displace no newer fai
   const shrunk = join(await fail(), "run-1");
   writeFileSync(join(shrunk, "shrunk.yaml"), "name: steady\n");
   renameSync(await fail(), join(fake.reports, "keep"));
+  await fake.run(suite, () => ({}));
   const third = await fail();
   cpSync(third, `${third}-keep`, { recursive: true });
-  const runs = [shrunk, join(fake.reports, "keep/run-2"), `${third}-keep/run-3`, join(await fail(), "run-4")];
+  const runs = [shrunk, join(fake.reports, "keep/run-2"), `${third}-keep/run-4`, join(await fail(), "run-5")];
   assert.deepEqual(
     runs.filter((run) => !existsSync(join(run, "report.html"))),
     [],
   );
-  assert.equal(existsSync(third), false);
+  await fake.run(suite, () => ({}));
+  assert.deepEqual([shrunk, third, `${third}-keep`].map(existsSync), [true, false, true]);
+});
+
+const violation = (check: string): ScriptedResult => ({ exitCode: 2, broken: [check] });
+const RESULTS: Readonly<Record<string, ScriptedResult>> = {
+  ".": {},
+  "?": { exitCode: 3 },
+  w: violation("watch"),
+  l: violation("linearizable"),
+  b: { exitCode: 2, broken: ["watch", "linearizable"] },
+};
+
+/** The numbers of the runs that have their folders after `nights`, in which each character is one of `RESULTS`. */
+async function survivors(t: TestContext, keep: string, nights: readonly string[], list = "plans: [steady]") {
+  const fake = fakeSuiteRunner(t);
+  fake.spendsBudget = true;
+  const suite = await suiteOf(`name: own\nbudget: 10m\nmustFail: null\n${list}\nkeep: { ${keep} }\n`);
+  for (const night of nights) {
+    const before = fake.ran.length;
+    await fake.run(suite, (_, count) => ({
+      ...RESULTS[night[count - before - 1] ?? "."],
+      // The last run uses up the budget, which ends a search.
+      tookMs: count - before === night.length ? 600_000 : 1,
+    }));
+  }
+  assert.equal(fake.ran.length, nights.join("").length);
+  return globSync("*/run-*", { cwd: fake.reports })
+    .map((path) => Number(path.split("run-")[1]))
+    .sort((a, b) => a - b);
+}
+
+test("the first run of a failure is spared until its entry passes", async (t) => {
+  for (const [keep, nights, expected] of [
+    ["failuresPerKind: 1", "wwww", [1, 4]],
+    ["suiteRuns: 1", ".wwww", [2, 5]],
+    // An undecided suite run ends nothing, and a second failure has a first run of its own.
+    ["suiteRuns: 1", "w??w", [1, 4]],
+    ["suiteRuns: 1", "wwbbb", [1, 3, 5]],
+    ["suiteRuns: 1", "www.", [4]],
+    ["failuresPerKind: 1", "ww.www", [3, 4, 6]],
+    // Another failure may hide it, but not for longer than `suiteRuns`.
+    ["suiteRuns: 2", "wwlw", [1, 3, 4]],
+    ["suiteRuns: 2", "wwlll", [3, 4, 5]],
+  ] as const)
+    assert.deepEqual(await survivors(t, keep, [...nights]), expected, `${keep} ${nights}`);
+});
+
+test("a search keeps only its first failed run from an old suite run, whatever its later seeds do", async (t) => {
+  const nights = [".wwww", "..ww", ".w.w"];
+  assert.deepEqual(await survivors(t, "suiteRuns: 1, failuresPerKind: 2", nights, "search: [steady]"), [2, 11, 13]);
+});
+
+test("the first run of a failure counts towards the total", () => {
+  const runs = [{ ...run("first", "x", { data: 10 }), isFirst: true }, run("b", "x"), run("c", "x"), run("d", "x")];
+  assert.deepEqual(deleted(runs, 40), ["b"]);
+  assert.deepEqual(deleted(runs, 30), ["b", "first/data"]);
+  assert.deepEqual(deleted(runs, 20), ["b", "first"]);
 });
