@@ -1,9 +1,10 @@
 /** A running cluster that the user has confirmed as disposable, whose faults are the commands of its target file. */
-import { appendFileSync, mkdirSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { dirname } from "node:path";
 import { nodeClock } from "../../env/node/clock.ts";
 import { pollUntil } from "../../env/poll.ts";
 import { runCommand } from "../host/exec.ts";
+import { appendToLog } from "../host/log-file.ts";
 import { type ExternalFileTarget, memberNames, roleOf } from "../model/plan.ts";
 import { type Action, REVERSALS } from "../model/roles.ts";
 import { redactOutput } from "../secrets/known.ts";
@@ -209,7 +210,7 @@ class CommandedCluster extends ExternalCluster implements LaunchedCluster {
   #append(member: string, text: string): void {
     try {
       mkdirSync(dirname(this.logFile(member)), { recursive: true });
-      appendFileSync(this.logFile(member), text);
+      appendToLog(this.logFile(member), text);
     } catch {
       // A full disk must not keep a member from being started again.
     }

@@ -9,6 +9,7 @@ import { nodeClock } from "../../env/node/clock.ts";
 import { pollUntil } from "../../env/poll.ts";
 import { EnvironmentError } from "../model/exit.ts";
 import { FAMILY_VARIABLE, familyOf, signalFamily } from "./family.ts";
+import { appendToLog } from "./log-file.ts";
 import { type OutputPipe, openOutputPipe } from "./output-pipe.ts";
 import { thisProcess } from "./owner.ts";
 import { descendantsOf, isRunning, type ProcessIdentity, signalEach } from "./pid.ts";
@@ -106,8 +107,8 @@ export class ManagedProcess {
       family === undefined
         ? options.environment
         : { ...(options.environment ?? process.env), [FAMILY_VARIABLE]: family };
+    appendToLog(options.logFile, "");
     const pipe = options.onOutput && openOutputPipe(options.onOutput);
-    if (pipe !== undefined) closeSync(openSync(options.logFile, "a"));
     const log = pipe?.fd ?? openSync(options.logFile, "a");
     try {
       const child = spawn(program, args, { detached: true, stdio: ["ignore", log, log], env, cwd: options.dir });

@@ -10,6 +10,7 @@ import { planText } from "../plan/plan.ts";
 import type { Registry } from "../registry.ts";
 import { type LeaseEvidence, readLeaseEvidence } from "../report/run/lease-evidence.ts";
 import { withholdStoredValues } from "../secrets/known.ts";
+import { suppliesSecret } from "../secrets/private-run.ts";
 import { writeProfiles } from "../stored/profiles/files.ts";
 import { QuotedSecrets } from "../stored/quoted-secrets.ts";
 import {
@@ -49,7 +50,7 @@ export class RunWriter {
   /** Throws system errors. */
   writePlan(plan: Plan, registry: Registry): void {
     this.#plan = plan;
-    writePlan(this.folder, plan);
+    writePlan(this.folder, plan, suppliesSecret(plan));
     if (!plan.isOfTest) writePlanText(this.folder, planText(plan, registry));
   }
 

@@ -10,6 +10,7 @@ import { createInterface } from "node:readline";
 import { parse } from "yaml";
 import { z } from "zod";
 import { readText, TextError } from "../../base/text.ts";
+import { PRIVATE_MODE } from "../../env/node/file-mode.ts";
 import { replaceFile } from "../../env/node/replace-file.ts";
 import type { AppRecord } from "../apps/model/checks.ts";
 import { isSystemError } from "../model/exit.ts";
@@ -99,7 +100,7 @@ export class QuotedSecrets {
       withheld: [...this.#withheld],
       printed: this.#printed,
     });
-    replaceFile(join(folder, RUN_FILES.redactions), `${text}\n`);
+    replaceFile(join(folder, RUN_FILES.redactions), `${text}\n`, PRIVATE_MODE);
   }
 }
 

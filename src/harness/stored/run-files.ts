@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
 import type { z } from "zod";
 import { readText } from "../../base/text.ts";
+import { fileMode, isPrivateFile } from "../../env/node/file-mode.ts";
 import { replaceFile } from "../../env/node/replace-file.ts";
 import type { AppRecord } from "../apps/model/checks.ts";
 import { shapeTotals } from "../history/account.ts";
@@ -84,16 +85,25 @@ function packedOrPlain(folder: string, name: string): ConfinedPath {
   return existsSync(plain) ? plain : packed;
 }
 
-export function writePlan(folder: string, plan: Plan): void {
-  writeJson(folder, RUN_FILES.plan, plan);
+/**
+ * The mode for a file of the run that is not redacted. It follows plan.json, so that a later command keeps the run as
+ * private as it was, without the variables and files that supplied its secrets.
+ */
+export function unredactedMode(folder: string): number {
+  return fileMode(isPrivateFile(join(folder, RUN_FILES.plan)));
+}
+
+/** Call it first, because it decides `unredactedMode`. */
+export function writePlan(folder: string, plan: Plan, isPrivate = false): void {
+  writeJson(folder, RUN_FILES.plan, plan, fileMode(isPrivate));
 }
 
 export function writePlanText(folder: string, text: string): void {
-  replaceFile(join(folder, RUN_FILES.planText), text);
+  replaceFile(join(folder, RUN_FILES.planText), text, unredactedMode(folder));
 }
 
 export function writeEvents(folder: string, events: readonly RunEvent[]): void {
-  replaceFile(join(folder, RUN_FILES.events), jsonLines(events));
+  replaceFile(join(folder, RUN_FILES.events), jsonLines(events), unredactedMode(folder));
 }
 
 export function writeAccount(folder: string, entries: readonly AccountEntry[]): void {
@@ -102,7 +112,8 @@ export function writeAccount(folder: string, entries: readonly AccountEntry[]): 
 
 /** Writes no file for a run without applications. */
 export function writeAppRecords(folder: string, records: readonly AppRecord[]): void {
-  if (records.length > 0) replaceFile(join(folder, RUN_FILES.apps), gzipSync(jsonLines(records)));
+  if (records.length > 0)
+    replaceFile(join(folder, RUN_FILES.apps), gzipSync(jsonLines(records)), unredactedMode(folder));
 }
 
 export function writeSamples(folder: string, samples: Samples): void {
@@ -196,8 +207,8 @@ export function jsonLines(values: readonly unknown[]): string {
   return values.map((value) => `${JSON.stringify(value)}\n`).join("");
 }
 
-function writeJson(folder: string, name: string, value: unknown): void {
-  replaceFile(join(folder, name), `${JSON.stringify(value, null, 1)}\n`);
+function writeJson(folder: string, name: string, value: unknown, mode = unredactedMode(folder)): void {
+  replaceFile(join(folder, name), `${JSON.stringify(value, null, 1)}\n`, mode);
 }
 
 export function readJson<Value>(folder: string, name: string, schema: z.ZodType<Value>): Value {

@@ -12,7 +12,7 @@ import { EVENT } from "./formats/events.ts";
 import { parseStored } from "./formats/format.ts";
 import { UNFINISHED_HEADER, type UnfinishedHeader } from "./formats/samples.ts";
 import { HistoryError } from "./reader.ts";
-import { isUnfinished, jsonLines, RUN_FILES } from "./run-files.ts";
+import { isUnfinished, jsonLines, RUN_FILES, unredactedMode } from "./run-files.ts";
 import { typedEvent } from "./upgrade/causes.ts";
 import { typedEnvironment } from "./upgrade/qualifiers.ts";
 import { standardCommand } from "./upgrade/spellings.ts";
@@ -26,7 +26,7 @@ export interface UnfinishedRun {
 /** Creates the file, or throws a system error. Returns a function that appends an event, and never throws. */
 export function markUnfinished(folder: string, { header, events }: UnfinishedRun): (event: RunEvent) => void {
   const path = join(folder, RUN_FILES.unfinished);
-  replaceFile(path, jsonLines([header, ...events]));
+  replaceFile(path, jsonLines([header, ...events]), unredactedMode(folder));
   let hasFailed = false;
   return (event) => {
     try {

@@ -28,9 +28,9 @@ export class HistoryWriter {
   /** Resolves with null when the file is complete, or with the first write error. Never rejects. */
   readonly written: Promise<Error | null>;
 
-  constructor(file: string, header: HistoryHeader) {
+  constructor(file: string, header: HistoryHeader, mode?: number) {
     this.#lines = new Lines(header.version === 3 ? this.#lists : null);
-    const output = createWriteStream(file);
+    const output = createWriteStream(file, { mode });
     // A gzip member of its own (RFC 1952, section 2.2), which is readable however early the process is killed.
     output.write(gzipSync(`${JSON.stringify(header)}\n`));
     this.written = pipeline(this.#gzip, output).then(

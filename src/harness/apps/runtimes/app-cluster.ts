@@ -1,5 +1,5 @@
 /** One application: a role on a host of its own on 127.0.0.1, whose links lead to the members' client proxies. */
-import { appendFileSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { issue } from "../../../env/node/pki.ts";
 import type { TlsSecrets } from "../../../env/node/streams-tls.ts";
@@ -11,6 +11,7 @@ import { memberDataDir, memberLogFile } from "../../cluster/paths.ts";
 import { localUrl } from "../../cluster/proxies.ts";
 import { reserveInstances } from "../../cluster/roles/layout.ts";
 import type { LaunchRole } from "../../cluster/roles/role.ts";
+import { appendToLog } from "../../host/log-file.ts";
 import { type ProcessExit, readLogEnd } from "../../host/managed-process.ts";
 import { Ports } from "../../host/ports.ts";
 import { remotePortsOf } from "../../host/sockets.ts";
@@ -126,7 +127,7 @@ function observed(
     state.loggedBytes += bytes.length;
     try {
       const logged = bytes.length < room ? bytes : "\nfaultline: this log has reached its limit\n";
-      if (room > 0) appendFileSync(memberLogFile(site.options.runDir, instance), logged);
+      if (room > 0) appendToLog(memberLogFile(site.options.runDir, instance), logged);
     } catch {
       // The disk is full. The run reports that when its own writes fail.
     }

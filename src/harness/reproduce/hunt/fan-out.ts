@@ -14,7 +14,7 @@ import { RunError } from "../../run/error.ts";
 import { checkReportsDir } from "../../run/folder.ts";
 import { writePack } from "../../run/pack/file.ts";
 import { Series, type SeriesContext } from "../../run/series/series.ts";
-import { RUN_FILES } from "../../stored/run-files.ts";
+import { RUN_FILES, unredactedMode } from "../../stored/run-files.ts";
 import { type FanOutRuntime, fanOut, type ShardResults } from "../../worker/fan-out.ts";
 import { InputCollector, portablePath, portablePlugins } from "../../worker/inputs.ts";
 import type { Task } from "../../worker/protocol.ts";
@@ -24,7 +24,7 @@ import type { ShrunkPlan } from "../shrink/shrink.ts";
 import type { TrialOptions } from "../trials/runner.ts";
 import { HuntFeedback } from "./feedback/findings.ts";
 import { HuntTally } from "./hunt.ts";
-import { type HuntRequest, huntTarget, savedPlanFile, type TargetHuntResult } from "./hunt-target.ts";
+import { type HuntRequest, huntTarget, savedPlanFile, savePlan, type TargetHuntResult } from "./hunt-target.ts";
 import type { DiagnosedRun } from "./triage/groups.ts";
 import { KeptData } from "./triage/kept-data.ts";
 
@@ -180,7 +180,7 @@ class MergedHunt {
       this.#arriving.set(run, elapsedMs);
       const isSaved = this.series.save(() => {
         mkdirSync(this.#reportsDir, { recursive: true });
-        replaceFile(saved, text);
+        savePlan(this.#reportsDir, run.plan, text);
       });
       if (isSaved) folder = await this.#fetch(run, shard);
       this.#arriving.delete(run);
@@ -200,7 +200,7 @@ class MergedHunt {
     if (this.#tally.isShrunk(run, failure)) return;
     const folder = this.#folders.get(run.plan.seed) ?? (await this.#fetch(run, shard));
     if (folder === "") return;
-    replaceFile(join(folder, RUN_FILES.shrunkPlan), text);
+    replaceFile(join(folder, RUN_FILES.shrunkPlan), text, unredactedMode(folder));
     this.#tally.addShrunk({ ...run, folder }, failure, shrunk);
     // The run's folder has usually arrived before it was shrunk.
     rmSync(join(folder, RUN_FILES.shrunkRun), { recursive: true, force: true });

@@ -2,6 +2,7 @@
 
 import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { fileMode } from "../../../env/node/file-mode.ts";
 import { replaceFile } from "../../../env/node/replace-file.ts";
 import type { DiskFaultType } from "../../cluster/disk-faults.ts";
 import { whyNoDiskFault, whyNoRoleDiskFault } from "../../cluster/disks/process-disks.ts";
@@ -31,6 +32,7 @@ import { refuseImpossible } from "../../run/launch/possible.ts";
 import { networkNeedOf } from "../../run/launch/private-network.ts";
 import type { LoadedPlan } from "../../run/plan-file.ts";
 import { Series, type SeriesContext } from "../../run/series/series.ts";
+import { suppliesSecret } from "../../secrets/private-run.ts";
 import { RunFileError } from "../../stored/run-file-error.ts";
 import { readAppRecords } from "../../stored/run-files.ts";
 import { describeTarget, findProgram } from "../../targets/resolve.ts";
@@ -117,6 +119,11 @@ export function savedPlanFile(reportsDir: string, { name }: Plan): string {
   return join(reportsDir, `${name}.yaml`);
 }
 
+/** `text` is not redacted. Throws system errors. */
+export function savePlan(reportsDir: string, plan: Plan, text: string): void {
+  replaceFile(savedPlanFile(reportsDir, plan), text, fileMode(suppliesSecret(plan)));
+}
+
 /**
  * For each build, a plan that asks of the network what the hunt's plans will. Throws `RunError` if that rules out the
  * hunt's runtime, proxy or applications.
@@ -200,7 +207,7 @@ export async function huntTarget(
       observer?.ran(record, fresh);
       if (folder === "" && doubts.length + failures.length > 0 && !isRepeatedBySeed(plan)) {
         const text = planText(plan, registry);
-        if (!series.save(() => replaceFile(savedPlanFile(options.reportsDir, plan), text)))
+        if (!series.save(() => savePlan(options.reportsDir, plan, text)))
           context.progress.log(`the disk has no room for the plan ${plan.name}:\n${sharedPlan(text).text}`);
       }
       return record;

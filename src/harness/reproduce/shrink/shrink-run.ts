@@ -22,7 +22,7 @@ import { keepShrunkRun } from "../../run/pack/shrunk-run.ts";
 import type { Series } from "../../run/series/series.ts";
 import { buildRepeatedSource } from "../../run/tested-source.ts";
 import { addSecretsOfRun } from "../../stored/quoted-secrets.ts";
-import { RUN_FILES } from "../../stored/run-files.ts";
+import { RUN_FILES, unredactedMode } from "../../stored/run-files.ts";
 import { Controls, isOfVerify } from "../trials/controls.ts";
 import { chooseFollowed, type Followed, hasFollowed, isFollowedLimit, nameOf, narrowedTo } from "../trials/followed.ts";
 import { endingAt, recordedTrial, TrialRunner } from "../trials/runner.ts";
@@ -197,7 +197,7 @@ function saveShrunkPlan(folder: string, text: string): void {
   const file = join(folder, RUN_FILES.shrunkPlan);
   // The earlier plan keeps its place until the disk has taken the new one.
   const next = `${file}.new`;
-  replaceFile(next, text);
+  replaceFile(next, text, unredactedMode(folder));
   if (existsSync(file)) renameSync(file, join(folder, `previous-${RUN_FILES.shrunkPlan}`));
   renameSync(next, file);
 }

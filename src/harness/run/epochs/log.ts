@@ -4,6 +4,7 @@ import type { Recorder } from "../../history/recorder.ts";
 import type { EpochSpan } from "../../model/epochs.ts";
 import type { HistoryHeader } from "../../model/history.ts";
 import { createEpoch } from "../../stored/epochs/files.ts";
+import { unredactedMode } from "../../stored/run-files.ts";
 import { HistoryWriter } from "../../stored/writer.ts";
 
 interface EpochLogOptions {
@@ -85,6 +86,6 @@ export class EpochLog {
 
   #newWriter(): HistoryWriter {
     const { folder, header } = this.#options;
-    return new HistoryWriter(createEpoch(folder, this.#epoch), header);
+    return new HistoryWriter(createEpoch(folder, this.#epoch), header, unredactedMode(folder));
   }
 }

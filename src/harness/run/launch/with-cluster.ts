@@ -2,8 +2,10 @@
 import { Prng } from "../../../base/prng.ts";
 import { initialMemberNames } from "../../cluster/cluster.ts";
 import { applyTopology } from "../../faults/network/topology.ts";
+import { makeLogsPrivate } from "../../host/log-file.ts";
 import type { Plan } from "../../model/plan.ts";
 import { topologyText } from "../../model/topology.ts";
+import { suppliesSecret } from "../../secrets/private-run.ts";
 import { type Interruption, unlessForced, unlessInterrupted } from "../hooks.ts";
 import type { Journal } from "../journal.ts";
 import { type Connection, connectMembers, type LogRecorder, launchMembers, type SystemUnderTest } from "./launch.ts";
@@ -69,7 +71,11 @@ export function withClusters<Result>(
     for (const { cluster } of running) cluster.killAll();
     for (const { patterns } of running) void patterns?.close();
   };
-  return unlessForced(own(), interruption, { kill });
+  const releases = targets.filter(({ plan }) => suppliesSecret(plan)).map(({ folder }) => makeLogsPrivate(folder));
+  const releaseLogs = (): void => {
+    for (const release of releases) release();
+  };
+  return unlessForced(own().finally(releaseLogs), interruption, { kill });
 }
 
 /** The applications stop first, while they can still release their leases. */

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { HistoryCursor } from "../../history/cursor.ts";
 import type { Recorder } from "../../history/recorder.ts";
 import type { HistoryHeader } from "../../model/history.ts";
-import { RUN_FILES } from "../../stored/run-files.ts";
+import { RUN_FILES, unredactedMode } from "../../stored/run-files.ts";
 import { HistoryWriter } from "../../stored/writer.ts";
 
 /**
@@ -23,7 +23,7 @@ export class HistoryLog {
 
   constructor(folder: string, header: HistoryHeader, recorder: Recorder, onError: (error: Error) => void) {
     this.#cursor = new HistoryCursor(recorder, header);
-    this.#writer = new HistoryWriter(join(folder, RUN_FILES.history), header);
+    this.#writer = new HistoryWriter(join(folder, RUN_FILES.history), header, unredactedMode(folder));
     void this.#writer.written.then((error) => {
       if (error !== null) onError(error);
     });

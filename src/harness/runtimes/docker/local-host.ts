@@ -3,7 +3,6 @@
  * and proxies are those of processes, and each has its data directory in the run folder.
  */
 import { once } from "node:events";
-import { appendFileSync } from "node:fs";
 import { stat } from "node:fs/promises";
 import { basename, resolve } from "node:path";
 import type Dockerode from "dockerode";
@@ -16,6 +15,7 @@ import { memberLogFile } from "../../cluster/paths.ts";
 import type { Instance } from "../../cluster/roles/role.ts";
 import type { Command } from "../../cluster/supervisor.ts";
 import { deviceOf, devicePath } from "../../host/device.ts";
+import { appendToLog } from "../../host/log-file.ts";
 import type { ProcessExit } from "../../host/managed-process.ts";
 import { descendantsOf, signalEach } from "../../host/pid.ts";
 import type { Resources } from "../../model/plan.ts";
@@ -160,9 +160,7 @@ class ContainerSlot extends MemberContainer implements Slot {
     return this.#host.disks.use(this.#instance.name, async (folder) => {
       const container = await this.#createContainer(command, folder);
       try {
-        const output = isLogged
-          ? new AttachedOutput(logFile, container, (lines) => appendFileSync(logFile, lines))
-          : null;
+        const output = isLogged ? new AttachedOutput(logFile, container, (lines) => appendToLog(logFile, lines)) : null;
         await output?.attach().catch(this.#cannotStart(command));
         await container.start(withTimeout()).catch(this.#cannotStart(command));
         output?.follow();

@@ -1,7 +1,7 @@
 /** Copies a container's log into the run folder. */
 
-import { appendFileSync } from "node:fs";
 import type Dockerode from "dockerode";
+import { appendToLog } from "../../host/log-file.ts";
 import { type EngineContainer, engineErrorText, isAlreadyDone } from "./engine/engine.ts";
 import { type ContainerOutput, createLogFile, readLines } from "./output.ts";
 
@@ -66,7 +66,7 @@ export class LogFile implements ContainerOutput {
 
   #append(lines: Buffer): void {
     try {
-      appendFileSync(this.path, lines);
+      appendToLog(this.path, lines);
     } catch (error) {
       this.#writeFailure ??= (error as Error).message;
     }

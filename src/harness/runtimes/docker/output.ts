@@ -1,10 +1,11 @@
 /** Merges a container's stdout and stderr line by line, and passes on an application's output without delay. */
-import { appendFileSync, mkdirSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { dirname } from "node:path";
 import { Writable } from "node:stream";
 import { finished } from "node:stream/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import type Dockerode from "dockerode";
+import { appendToLog } from "../../host/log-file.ts";
 import { type EngineContainer, REQUEST_TIMEOUT_MS, withTimeout } from "./engine/engine.ts";
 
 const NEWLINE = Buffer.from("\n");
@@ -82,7 +83,7 @@ export class AttachedOutput implements ContainerOutput {
 
 export function createLogFile(path: string): void {
   mkdirSync(dirname(path), { recursive: true });
-  appendFileSync(path, "");
+  appendToLog(path, "");
 }
 
 /** Waits until the output of a container that has exited is complete. Times out for one that is still running. */

@@ -1,7 +1,7 @@
 /** Restores a backup into a member's volume, in a container of its own. */
 
-import { appendFileSync } from "node:fs";
 import type { RestoreJob } from "../../cluster/host.ts";
+import { appendToLog } from "../../host/log-file.ts";
 import type { ProcessExit } from "../../host/managed-process.ts";
 import { type ContainerSpec, commonHostConfig } from "./container.ts";
 import { type Engine, withTimeout } from "./engine/engine.ts";
@@ -40,7 +40,7 @@ export async function restoreInContainer(
   try {
     // The engine may be on another machine, so the backup is sent rather than mounted.
     await container.putArchive(await streamTar(BACKUP_NAME, backup), { path: "/", abortSignal: signal });
-    const output = new AttachedOutput(logFile, container, (lines) => appendFileSync(logFile, lines));
+    const output = new AttachedOutput(logFile, container, (lines) => appendToLog(logFile, lines));
     await output.attach();
     await container.start(withTimeout());
     output.follow();

@@ -26,7 +26,7 @@ import { parseStored } from "../formats/format.ts";
 import { ACCOUNT_ENTRY, EPOCH_FACTS } from "../formats/samples.ts";
 import { EPOCH_RESULT } from "../formats/verdict.ts";
 import { HistoryError, linesOf, parseLine } from "../reader.ts";
-import { isUnfinished, jsonLines, RUN_FILES, readJson, readLines, writeAccount } from "../run-files.ts";
+import { isUnfinished, jsonLines, RUN_FILES, readJson, readLines, unredactedMode, writeAccount } from "../run-files.ts";
 import { typedEvidence } from "../upgrade/causes.ts";
 import { withToleratedFacts } from "../upgrade/facts.ts";
 import { rewordedCheck } from "../upgrade/wording.ts";
@@ -168,7 +168,7 @@ function sha256Of(...parts: readonly (string | Uint8Array)[]): string {
 
 /** Appends the header or a result as a gzip member of its own, so that a kill can tear only the last one. */
 export function appendToEpochResults(folder: string, line: HistoryHeader | StoredEpochResult): void {
-  appendFileSync(join(folder, RUN_FILES.epochResults), gzipSync(jsonLines([line])));
+  appendFileSync(join(folder, RUN_FILES.epochResults), gzipSync(jsonLines([line])), { mode: unredactedMode(folder) });
 }
 
 export async function readEpochsHeader(folder: string): Promise<HistoryHeader> {

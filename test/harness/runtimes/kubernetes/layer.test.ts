@@ -1,6 +1,15 @@
 /** Tests the Kubernetes layer's decisions: whose namespace is dead, what a status means, what an archive may do. */
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { refusalError } from "../../../../src/harness/runtimes/kubernetes/api/failures.ts";
@@ -157,6 +166,18 @@ test("a folder's regular files survive an archive that arrives byte by byte, and
   assert.equal(unpacker.isComplete, true);
   assert.deepEqual(readdirSync(to, { recursive: true }).sort(), ["empty", "logs", "logs/ü.log"]);
   assert.equal(readFileSync(join(to, "logs", "ü.log"), "utf8"), "\n\nline\n");
+});
+
+test("a private file stays private, and no other permission travels", async () => {
+  const [from, to] = [newFolder(), newFolder()];
+  writeFileSync(join(from, "private"), "", { mode: 0o600 });
+  writeFileSync(join(from, "program"), "");
+  chmodSync(join(from, "program"), 0o4777);
+  writeFileSync(join(to, "usual"), "");
+  const unpacker = new Unpacker(to, 0);
+  for await (const chunk of packFolder(from)) unpacker.write(chunk);
+  const modeOf = (name: string): number => statSync(join(to, name)).mode & 0o7777;
+  assert.deepEqual([modeOf("private"), modeOf("program")], [0o600, modeOf("usual")]);
 });
 
 test("an archive cannot leave its folder, overwrite a file or exceed its limit", () => {

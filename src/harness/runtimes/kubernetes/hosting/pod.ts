@@ -1,8 +1,9 @@
 /** One pod as the harness in the load pod sees it: its agents, its log, and the server that runs in it. */
-import { appendFileSync, mkdirSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { dirname } from "node:path";
 import { LaunchError } from "../../../cluster/cluster.ts";
 import { firstResponse } from "../../../cluster/ready.ts";
+import { appendToLog } from "../../../host/log-file.ts";
 import type { ProcessExit } from "../../../host/managed-process.ts";
 import { AgentConnection } from "../agent/connection.ts";
 import type { AgentExit, Invocation } from "../agent/protocol.ts";
@@ -105,7 +106,7 @@ export class AgentPod {
 
 function appendQuietly(file: string, bytes: Buffer): void {
   try {
-    appendFileSync(file, bytes);
+    appendToLog(file, bytes);
   } catch {
     // The disk is full. The run reports that when its own writes fail.
   }

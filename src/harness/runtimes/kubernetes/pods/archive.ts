@@ -1,17 +1,19 @@
 /**
  * The format in which files travel to and from pods: for each file a line `["PATH", BYTES]` and its content, and then
- * an empty line. Unlike tar it cannot express links, devices or permissions, so a pod cannot plant any.
+ * an empty line. A third item, `true`, marks a file that only its owner may read. Unlike tar the format cannot express
+ * links, devices or any wider permission, so a pod cannot plant them.
  */
 import { closeSync, createReadStream, mkdirSync, openSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
+import { fileMode, isPrivateFile } from "../../../../env/node/file-mode.ts";
 import { KubernetesError } from "../error.ts";
 
 const FILES_MAX = 100_000;
 const HEADER_MAX_BYTES = 8192;
 const NEWLINE = 10;
 
-function header(path: string, bytes: number): Buffer {
-  return Buffer.from(`${JSON.stringify([path, bytes])}\n`);
+function header(path: string, bytes: number, isPrivate = false): Buffer {
+  return Buffer.from(`${JSON.stringify(isPrivate ? [path, bytes, true] : [path, bytes])}\n`);
 }
 
 /** Packs contents by their relative paths. */
@@ -29,7 +31,7 @@ export async function* packFolder(folder: string): AsyncGenerator<Buffer> {
     if (!entry.isFile()) continue;
     const path = join(entry.parentPath, entry.name);
     const { size } = statSync(path);
-    yield header(relative(folder, path), size);
+    yield header(relative(folder, path), size, isPrivateFile(path));
     if (size === 0) continue;
     const content = createReadStream(path, { end: size - 1 });
     yield* content;
@@ -88,7 +90,7 @@ export class Unpacker {
     return chunk.subarray(end + 1);
   }
 
-  #open(path: string, bytes: number): void {
+  #open(path: string, bytes: number, isPrivate: boolean): void {
     if (path.split("/").some((part) => ["", ".", ".."].includes(part) || /[\\\p{Cc}]/u.test(part)))
       throw new KubernetesError(`the archive has the unsafe path ${JSON.stringify(path)}`);
     this.#bytes += bytes;
@@ -97,15 +99,15 @@ export class Unpacker {
     if (++this.#files > FILES_MAX) throw new KubernetesError(`there are more than ${FILES_MAX} files`);
     const file = join(this.#folder, path);
     mkdirSync(dirname(file), { recursive: true });
-    this.#file = { descriptor: openSync(file, "wx"), left: bytes };
+    this.#file = { descriptor: openSync(file, "wx", fileMode(isPrivate)), left: bytes };
   }
 }
 
-function parseHeader(line: string): readonly [path: string, bytes: number] {
+function parseHeader(line: string): readonly [path: string, bytes: number, isPrivate: boolean] {
   try {
-    const [path, bytes] = JSON.parse(line) as readonly unknown[];
+    const [path, bytes, mark] = JSON.parse(line) as readonly unknown[];
     if (typeof path === "string" && typeof bytes === "number" && Number.isSafeInteger(bytes) && bytes >= 0)
-      return [path, bytes];
+      return [path, bytes, mark === true];
   } catch {
     // Reported below.
   }
