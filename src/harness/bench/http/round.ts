@@ -123,7 +123,7 @@ export async function runRound(options: RoundOptions, reads: Reads): Promise<voi
 }
 
 /** Returns null if the response is a successful read of `value`, and otherwise the error. */
-function whyNotRead(status: number, body: string, value: string): string | null {
+export function whyNotRead(status: number, body: string, value: string): string | null {
   let parsed: { readonly error?: unknown; readonly message?: unknown; readonly kvs?: readonly { value?: unknown }[] };
   try {
     parsed = JSON.parse(body) ?? {};

@@ -385,7 +385,7 @@ async function whyNotDelayed(
   return null;
 }
 
-function whyUnproven(trips: RoundTrips, minNs: number): string | null {
+export function whyUnproven(trips: RoundTrips, minNs: number): string | null {
   const responses = Object.entries(trips).filter((trip): trip is [string, number] => trip[1] !== null);
   if (responses.length === 0) return "no delayed member served the probe, so no round trip could be measured";
   const ms = (ns: number): string => `${(ns / 1e6).toFixed(1)} ms`;

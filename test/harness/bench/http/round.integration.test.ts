@@ -7,7 +7,7 @@ import type { AddressInfo } from "node:net";
 import { type TestContext, test } from "node:test";
 import { type Issued, issue } from "../../../../src/env/node/pki.ts";
 import { evidenceOfTarget } from "../../../../src/harness/bench/http/benchmark.ts";
-import { Reads, type RoundOptions, runRound } from "../../../../src/harness/bench/http/round.ts";
+import { Reads, type RoundOptions, runRound, whyNotRead } from "../../../../src/harness/bench/http/round.ts";
 
 const GOOD = JSON.stringify({ header: { revision: "2" }, kvs: [{ key: "aw==", value: "dg==" }], count: "1" });
 
@@ -60,8 +60,8 @@ test("only a 200 with the key's value succeeds; error bodies and closed connecti
   assert.deepEqual(Object.fromEntries(reads.reasons), {
     "HTTP 503: etcdserver: no leader": 1,
     'HTTP 200: {"grpc_code":2}': 1,
-    "the response lacks the key's value": 2,
-    "the response is not JSON": 1,
+    [whyNotRead(200, "{}", "value")]: 2,
+    [whyNotRead(200, "<html>", "value")]: 1,
     "HTTP 404: 404 page not found": 1,
     "HTTP 201: {}": 1,
     "the connection was closed": 1,

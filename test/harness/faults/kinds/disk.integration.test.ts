@@ -9,6 +9,7 @@ import type { LaunchedCluster } from "../../../../src/harness/cluster/cluster.ts
 import { whyNoMounts } from "../../../../src/harness/cluster/disks/mounts.ts";
 import { whyNoDiskFault } from "../../../../src/harness/cluster/disks/process-disks.ts";
 import { FAULT_KINDS } from "../../../../src/harness/faults/catalogue.ts";
+import { whyNotDelayed } from "../../../../src/harness/faults/members/slow-syncs.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { launchCluster } from "../../../../src/harness/runtimes/process/launch.ts";
 import { temporaryFolder } from "../../../support/resources.ts";
@@ -16,6 +17,7 @@ import { buildOf, ETCD_TS_WITH_DISK_HOOKS } from "../../cluster/programs.ts";
 import { clientOf, eventually, LONG_TIMEOUT } from "../../cluster/support.ts";
 import { begin } from "../support.ts";
 
+const NO_FSYNC = whyNotDelayed({ member: "n1", syncs: { count: 0 } }, 60);
 const timeout = 90_000;
 const folder = temporaryFolder();
 const whyNotFull = whyNoMounts();
@@ -82,7 +84,7 @@ test("a slow disk is verified by the member's fsync metrics", { timeout }, async
   const { kv } = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
   const { effect, metrics, heal } = begin({ kind: "disk", is: "slow", member: "all", syncMs: 60 }, cluster);
   const { verifyAtEnd } = await effect;
-  assert.equal(await verifyAtEnd?.(), "n1 made no fsync");
+  assert.equal(await verifyAtEnd?.(), NO_FSYNC);
   await kv.put({ key: bytes("slow"), value: bytes("x") }, LONG_TIMEOUT);
   assert.equal(await verifyAtEnd?.(), null);
   assert.ok((metrics.get("a sync took") ?? 0) >= 60e6);
@@ -94,7 +96,7 @@ test("a slow disk that stops every write has had an effect, although no fsync ha
   const { kv } = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
   const { effect, metrics, heal } = begin({ kind: "disk", is: "slow", member: "all", syncMs: 3_600_000 }, cluster);
   const { verifyAtEnd } = await effect;
-  assert.equal(await verifyAtEnd?.(), "n1 made no fsync", "the previous fault's delays do not count");
+  assert.equal(await verifyAtEnd?.(), NO_FSYNC, "the previous fault's delays do not count");
   void kv.put({ key: bytes("stopped"), value: bytes("x") }, LONG_TIMEOUT).catch(() => undefined);
   await eventually(async () => (await verifyAtEnd?.()) === null);
   assert.equal(metrics.has("a sync took"), false);

@@ -77,7 +77,7 @@ test("refusals by the API server become one line that names the cause", () => {
   const status = (message: string): string => JSON.stringify({ kind: "Status", message });
   const refusalText = (context: string, status: number, body: string): string =>
     refusalError(context, { method: "GET", status, body }).message;
-  assert.match(refusalText("c", 401, ""), /context c rejects its credentials/);
+  assert.match(refusalText("c", 401, ""), /context c rejects its credentials: log in again$/);
   assert.match(refusalText("c", 403, status('User "u" cannot create resource "pods"')), /^missing permission: .*rbac/);
   assert.match(refusalText("c", 403, status("forbidden: exceeded quota: q")), /^a resource quota is in the way/);
   assert.match(refusalText("c", 502, "x".repeat(10_000)), /^the API server .* 502: x{600}…$/);

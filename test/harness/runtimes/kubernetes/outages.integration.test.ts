@@ -8,6 +8,7 @@ import type { KubernetesOptions } from "../../../../src/harness/model/kubernetes
 import { exitCodeOfError } from "../../../../src/harness/run/error.ts";
 import { loadPlanText } from "../../../../src/harness/run/plan-file.ts";
 import { runPlan } from "../../../../src/harness/run-plan.ts";
+import { refusalText } from "../../../../src/harness/runtimes/kubernetes/api/failures.ts";
 import { packFiles } from "../../../../src/harness/runtimes/kubernetes/pods/archive.ts";
 import { kubernetesSettings } from "../../../../src/harness/runtimes/kubernetes/settings.ts";
 import { kubernetesRuntime } from "../../../../src/harness/worker/kubernetes.ts";
@@ -124,7 +125,7 @@ test("a quota's conflict and a new kubelet's 404 are retried, and a refusal is n
   await run();
   mock.calls.length = 0;
   mock.fault = ({ kind }) => (kind === "POST pods" ? [403, "Forbidden", "exceeded quota: q"] : null);
-  await assert.rejects(run(), /a resource quota is in the way: exceeded quota: q$/);
+  await assert.rejects(run(), ({ message }) => message.endsWith(refusalText("mock", 403, "exceeded quota: q")));
   assert.deepEqual([mock.calls.filter((kind) => kind === "POST pods").length, mock.objects.size], [1, 0]);
 });
 

@@ -52,7 +52,7 @@ function parseStatus(body: string): { readonly message: string; readonly reason?
   }
 }
 
-function refusalText(context: string, status: number, message: string): string {
+export function refusalText(context: string, status: number, message: string): string {
   if (status === 401) return `the API server of context ${context} rejects its credentials: log in again`;
   if (/exceeded quota|failed quota/.test(message)) return `a resource quota is in the way: ${message}`;
   if (status === 403 && / cannot (?!impersonate)\w+ resource /.test(message))
