@@ -1,5 +1,4 @@
 /** Pass/fail criteria on a run's metrics, and their results. */
-
 import type { MetricUnit } from "./metric.ts";
 import type { Status } from "./outcome.ts";
 import type { Qualifier } from "./qualifiers.ts";

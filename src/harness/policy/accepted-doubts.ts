@@ -2,7 +2,6 @@
  * The doubt of a check that also has findings. Beside a failure it is a remark, because a warning would read as a doubt
  * about that failure. Once the findings are accepted, it is a warning: the check may have missed another violation.
  */
-
 import { about, type Evidence, failuresIn, sourceName } from "../model/outcome.ts";
 import { REMARK, requalified } from "../model/qualifiers.ts";
 import type { CheckResult } from "../model/verdict.ts";

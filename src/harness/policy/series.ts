@@ -1,5 +1,4 @@
 /** The one rule for how many inconclusive runs a series may contain, and of which causes. */
-
 import { addCoverage, coverageText } from "../model/coverage.ts";
 import { plural } from "../model/format.ts";
 import { byHarm } from "../model/harm.ts";

@@ -1,5 +1,4 @@
 /** Turns one run into a step of the search: whether its rate was sustained, and if not, why. */
-
 import type { RateStep, ResourceUse, StepLatency } from "../../model/capacity.ts";
 import { formatCount, formatDuration } from "../../model/format.ts";
 import { type Evidence, statusOf } from "../../model/outcome.ts";

@@ -1,5 +1,4 @@
 /** Turns the pairs of a comparison of costs into evidence and an outcome. It has no side effects. */
-
 import { assert } from "../../../base/assert.ts";
 import { COST_MEASURES, isErratic } from "../../metrics/cost-measures.ts";
 import { COST_MEASURE_NAMES, type CostCase, type CostMeasureName, splitCostMetric } from "../../model/costs.ts";

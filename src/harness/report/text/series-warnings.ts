@@ -1,5 +1,4 @@
 /** Says a warning once, however many runs of a series had it. */
-
 import { type Evidence, isFailure, withSuffix } from "../../model/outcome.ts";
 import { hasRule } from "../../model/qualifier-kinds.ts";
 import { isActionable } from "./warnings.ts";

@@ -1,5 +1,4 @@
 /** The caveats of a suite run, which the terminal, Markdown and the trend dashboard share. */
-
 import { seriesSubject } from "../../metrics/trends/standing.ts";
 import { type Caveat, caveatOf } from "../../model/caveats.ts";
 import { leadingReason } from "../../model/outcome.ts";

@@ -1,5 +1,4 @@
 /** Tells the warnings that a user can act on from the facts that only qualify a result. JSON has both as warnings. */
-
 import type { Evidence } from "../../model/outcome.ts";
 import { hasRule } from "../../model/qualifier-kinds.ts";
 

@@ -81,6 +81,7 @@ const outage = z.object({
   errorClass: z.enum(ERROR_CLASSES).optional(),
   text,
 });
+const limitedBy = ["limited-by-harness", "limited-by-host"] as const;
 const evidence = z.object({
   subject: text,
   source: source.optional(),
@@ -108,16 +109,7 @@ const evidence = z.object({
   window: z.object({ startNs: number, endNs: number }).optional(),
   coverage: coverage.optional(),
   advice: text.optional(),
-  asCaveat: z
-    .enum([
-      "shared-node",
-      "limited-by-harness",
-      "limited-by-host",
-      "cpu-limit",
-      "steps-disagree",
-      "unconfirmed-capacity",
-    ])
-    .optional(),
+  asCaveat: z.enum([...limitedBy, "cpu-limit", "shared-node", "steps-disagree", "unconfirmed-capacity"]).optional(),
   qualifiers: z.array(QUALIFIER).optional(),
   waived: z.object({ by: z.enum(WAIVER_NAMES), kind, count: number.optional() }).optional(),
 });

@@ -2,7 +2,6 @@
  * Recovers the qualifiers of earlier releases. Up to 0.10.0, a threshold's result and a warning had flags in their
  * place. Up to 0.5.0, there were only sentences, and one that is not recognized is kept and displayed as it is.
  */
-
 import { withSaturationCauses } from "../../metrics/limits.ts";
 import { measureOf } from "../../metrics/measures.ts";
 import type { Evidence } from "../../model/outcome.ts";
@@ -70,17 +69,12 @@ export function typedThreshold(stored: ThresholdResult & { readonly partial?: ob
   const { figure, cpuLimit: cores, isCpuLimitHidden: isHidden, partial } = stored;
   const [flagged] = FLAGS.find(([, ...flags]) => flags.every((flag) => flag in stored)) ?? [];
   const kind = flagged === "lower-bound" && measureOf(figure)?.isOutage ? "unended-outage" : flagged;
-  const candidates = [
-    { kind },
-    { kind: "cpu-limit", cores, ...(isHidden && { isHidden }) },
-    { ...partial, kind: "before-faults" },
-  ];
-  const kept = Object.fromEntries(Object.entries(stored).filter(([key]) => !OBSOLETE_FIELDS.includes(key)));
+  const limit = { kind: "cpu-limit", cores, ...(isHidden && { isHidden }) };
   // A candidate is a qualifier only if the result has its facts.
-  return withQualifiers(
-    kept as typeof stored,
-    candidates.flatMap((one) => QUALIFIER.safeParse(one).data ?? []),
-  );
+  const candidates = [{ kind }, limit, { ...partial, kind: "before-faults" }];
+  const found = candidates.flatMap((one) => QUALIFIER.safeParse(one).data ?? []);
+  const kept = Object.fromEntries(Object.entries(stored).filter(([key]) => !OBSOLETE_FIELDS.includes(key)));
+  return withQualifiers(kept as typeof stored, found);
 }
 
 export function typedSamples(samples: Samples): Samples {
@@ -104,10 +98,10 @@ export function withTypedCaveats(evidence: Evidence): Evidence {
   const { caveats = [] } = formerFieldsOf(evidence);
   const name = kind === "warning" && subject === FORMER_SHARED_NODE ? "shared-node" : asCaveat;
   const note = name && caveatNote(name === "cpu-limit" ? "limited-by-cpu" : name, subject, summary);
-  return withQualifiers({ ...note, ...evidence }, [
-    ...(qualifiers === undefined ? caveats.map(qualifierOfPhrase) : []),
-    ...("isRemark" in evidence ? REMARK.qualifiers : []),
-  ]);
+  const phrased = qualifiers === undefined ? caveats.map(qualifierOfPhrase) : [];
+  const more = "isRemark" in evidence ? [...phrased, ...REMARK.qualifiers] : phrased;
+  // Most evidence of a long suite history has nothing to convert, and is not copied.
+  return note === undefined && more.length === 0 ? evidence : withQualifiers({ ...note, ...evidence }, more);
 }
 
 function qualifierOfPhrase(text: string): Qualifier {

@@ -1,5 +1,4 @@
 /** The outcome of a hunt, and its JSON. Each group of failures is evidence, and a pass needs enough conclusive runs. */
-
 import type { StopSignal } from "../../../model/events.ts";
 import { failureName, failureText, severestKind } from "../../../model/failure.ts";
 import { formatDuration, plural } from "../../../model/format.ts";
