@@ -815,10 +815,10 @@ test("only the upgrade of stored files searches a result's sentences for words",
 
 test("no file is dead: each is an entry point or imported by another", () => {
   const entries =
-    /^src\/(main|index|(etcd|mutants|etcdctl|toxiproxy)\/(main|entry)|client\/node|action\/main|.*\/(stamp|schemas)-main|bundle\/(\w+-main|prelude))\.ts$/;
+    /^src\/(main|index|(etcd|mutants|etcdctl|toxiproxy)\/(main|entry)|client\/node|action\/main|.*\/(stamp|schemas)-main|bundle\/(\w+-main|prelude)|.*\/browser\/without-plots)\.ts$/;
   const used = new Set<string>();
-  for (const file of [...files, ...sourceFiles("test")])
-    for (const s of file.imports) if (s.startsWith(".")) used.add(target(file, s));
+  // Imports by tests do not count, because code that only tests use belongs under test/ and is not shipped.
+  for (const file of files) for (const s of file.imports) if (s.startsWith(".")) used.add(target(file, s));
   const dead = files.map((file) => file.path).filter((path) => !entries.test(path) && !used.has(path));
   assert.deepEqual(dead, []);
 });

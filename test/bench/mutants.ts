@@ -25,7 +25,7 @@ import { loadPlanFile } from "../../src/harness/run/plan-file.ts";
 import { Series } from "../../src/harness/run/series/series.ts";
 import { SIMULATED } from "../../src/mutants/catalogue.ts";
 import { MUTANT_NAMES } from "../../src/mutants/names.ts";
-import { PLANS } from "../../src/mutants/plans.ts";
+import { PLANS } from "../support/mutant-plans.ts";
 
 const MAIN = fileURLToPath(new URL("../../src/main.js", import.meta.url));
 /** This many inconclusive runs in a row end a measurement, because more would probably be inconclusive too. */

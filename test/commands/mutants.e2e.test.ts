@@ -12,10 +12,10 @@ import { LONG_KEY_MUTANTS } from "../../src/mutants/long-keys.ts";
 import { MEMBERSHIP_MUTANTS } from "../../src/mutants/membership.ts";
 import { METADATA_MUTANTS } from "../../src/mutants/metadata.ts";
 import { MUTANT_NAMES } from "../../src/mutants/names.ts";
-import { PLANS } from "../../src/mutants/plans.ts";
 import { RESTORE_MUTANTS } from "../../src/mutants/restores.ts";
 import { UNAVAILABLE } from "../../src/mutants/unavailable.ts";
 import { STALE_PLAN, Workspace } from "../support/faultline.ts";
+import { PLANS } from "../support/mutant-plans.ts";
 import { nightlyCases, nightlyTest } from "../support/nightly.ts";
 
 const ACCESS_PLAN = `
@@ -55,6 +55,10 @@ test("every plan that is listed as catching a mutant is shipped", async () => {
   for (const [name, plan] of Object.entries(PLANS))
     if (plan !== null)
       assert.equal((await loadPlanFile(plan, { target: null, seed: 1 })).plan.name, basename(plan), name);
+});
+
+test("the list of plans that catch mutants has a row for every mutant, and no other", () => {
+  assert.deepEqual(Object.keys(PLANS).sort(), MUTANT_NAMES.toSorted());
 });
 
 test("the permission model finds each hole in logins and administration, however short the load is", async (t) => {

@@ -1,10 +1,13 @@
 /** Tests that the generated sections of the docs are up to date. */
+
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { ANOMALY_CLASSES } from "../../src/harness/policy/anomaly-classes.ts";
+import { WAIVER_NAMES } from "../../src/harness/policy/waivers.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
 import { pages } from "./reference.ts";
+import { WAIVER_RULES } from "./waiver-rules.ts";
 
 test("the generated reference is current (to update it: npm run program -- docs/reference)", () => {
   for (const { file, text, wanted } of pages()) assert.equal(text, wanted, file);
@@ -17,6 +20,10 @@ test("the reference names every class of anomaly and every rule of a check", () 
     names.filter((name) => !text.includes(name)),
     [],
   );
+});
+
+test("the reference states the rules of every waiver, and of no other", () => {
+  assert.deepEqual(Object.keys(WAIVER_RULES).sort(), WAIVER_NAMES.toSorted());
 });
 
 test("the reference says how each kind of fault is verified", () => {

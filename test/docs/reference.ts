@@ -17,7 +17,6 @@ import { formatMetric } from "../../src/harness/model/format.ts";
 import type { WaiverName } from "../../src/harness/model/outcome.ts";
 import { planJsonSchema } from "../../src/harness/plan/plan.ts";
 import { ETCD_DEVIATIONS } from "../../src/harness/policy/etcd-deviations.ts";
-import { WAIVER_RULES } from "../../src/harness/policy/waiver-rules.ts";
 import { WAIVER_NAMES, WAIVERS, type Waiver } from "../../src/harness/policy/waivers.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
 import { LISTS, suiteJsonSchema } from "../../src/harness/suite/file/schema.ts";
@@ -25,6 +24,7 @@ import { targetJsonSchema } from "../../src/harness/targets/file/schema.ts";
 import { commandSections, sharedOptionSections } from "./command-reference.ts";
 import { entryTable, keysOf, keyTable, kindSections, type Schema, under } from "./key-reference.ts";
 import { codeList, markdownTable } from "./markdown.ts";
+import { WAIVER_RULES } from "./waiver-rules.ts";
 
 const plan = planJsonSchema(BUILT_IN) as Schema;
 const suite = suiteJsonSchema() as Schema;

@@ -1,12 +1,12 @@
 /** Tests that asynchronous responses are built only when the send queue has capacity, and within a time budget. */
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
-import { MemoryStream } from "../../src/env/memory-stream.ts";
 import { SILENT } from "../../src/env/trace.ts";
 import { Flag, FrameType } from "../../src/grpc/frames.ts";
 import type { GrpcServer } from "../../src/grpc/server.ts";
 import { GrpcError, StatusCode } from "../../src/grpc/status.ts";
 import { ManualClock } from "../support/manual-clock.ts";
+import { MemoryStream } from "../support/memory-stream.ts";
 import { Cleanups } from "../support/owner.ts";
 import { ECHO } from "./echo.ts";
 import { message, RawPeer, REQUEST } from "./raw-peer.ts";

@@ -4,7 +4,6 @@ import { type TestContext, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { AssertionError } from "../../src/base/assert.ts";
 import { Queue } from "../../src/base/queue.ts";
-import { MemoryStream } from "../../src/env/memory-stream.ts";
 import { gunzip } from "../../src/env/node/gzip.ts";
 import { SILENT } from "../../src/env/trace.ts";
 import { Flag, FrameType, PREFACE } from "../../src/grpc/frames.ts";
@@ -17,6 +16,7 @@ import {
 import { slowTest } from "../support/effort.ts";
 import fc from "../support/fast-check.ts";
 import { ManualClock } from "../support/manual-clock.ts";
+import { MemoryStream } from "../support/memory-stream.ts";
 import { blockOf, DirectStream, errorTrace, frameOf, turn } from "./direct.ts";
 import { CHAT, ECHO, EXPAND } from "./echo.ts";
 import { message, RawPeer, REQUEST } from "./raw-peer.ts";

@@ -1,11 +1,11 @@
 /** Tests HTTP/1.1 on the gRPC port: parsing, pipelining and the rejection of malformed requests. */
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
-import { MemoryStream } from "../../src/env/memory-stream.ts";
 import { nodeClock } from "../../src/env/node/clock.ts";
 import { SILENT } from "../../src/env/trace.ts";
 import { GrpcServer } from "../../src/grpc/server.ts";
 import fc from "../support/fast-check.ts";
+import { MemoryStream } from "../support/memory-stream.ts";
 
 const servers: GrpcServer[] = [];
 after(() => Promise.all(servers.map((server) => server.close(0))));

@@ -1,12 +1,12 @@
 /** Tests the server's interceptor chain: order, refusals, asynchronous decisions, and hooks that throw. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { MemoryStream } from "../../src/env/memory-stream.ts";
 import { GrpcConnection } from "../../src/grpc/connection.ts";
 import type { CallHooks, Refusal } from "../../src/grpc/interceptors.ts";
 import { GrpcServer } from "../../src/grpc/server.ts";
 import { GrpcError, StatusCode } from "../../src/grpc/status.ts";
 import { ManualClock } from "../support/manual-clock.ts";
+import { MemoryStream } from "../support/memory-stream.ts";
 import { errorTrace, turn } from "./direct.ts";
 import { CHAT, ECHO } from "./echo.ts";
 

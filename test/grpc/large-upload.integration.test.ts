@@ -3,12 +3,12 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import net from "node:net";
 import { type TestContext, test } from "node:test";
-import { MemoryStream } from "../../src/env/memory-stream.ts";
 import { nodeStreams } from "../../src/env/node/streams.ts";
 import { SILENT } from "../../src/env/trace.ts";
 import { Flag, FrameType } from "../../src/grpc/frames.ts";
 import { GrpcServer } from "../../src/grpc/server.ts";
 import { ManualClock } from "../support/manual-clock.ts";
+import { MemoryStream } from "../support/memory-stream.ts";
 import { RawPeer, REQUEST } from "./raw-peer.ts";
 
 const PLAIN = REQUEST.slice(0, 8);

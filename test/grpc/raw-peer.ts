@@ -1,8 +1,8 @@
 /** A scriptable HTTP/2 peer for frame-level tests. */
 import assert from "node:assert/strict";
-import type { MemoryStream } from "../../src/env/memory-stream.ts";
 import { ErrorCode, Flag, FrameParser, FrameType, PREFACE, uint31At, writeFrameHeader } from "../../src/grpc/frames.ts";
 import { HpackDecoder, HpackEncoder } from "../../src/grpc/hpack.ts";
+import type { MemoryStream } from "../support/memory-stream.ts";
 
 export interface SeenFrame {
   readonly type: number;

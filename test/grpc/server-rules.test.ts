@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
 import type { Method, Pieces } from "../../src/base/codec.ts";
-import { MemoryStream } from "../../src/env/memory-stream.ts";
 import { nodeClock } from "../../src/env/node/clock.ts";
 import { SILENT } from "../../src/env/trace.ts";
 import { Flag, FrameType } from "../../src/grpc/frames.ts";
@@ -10,6 +9,7 @@ import type { GrpcServer, GrpcServerOptions, ServerStream } from "../../src/grpc
 import { GrpcError, StatusCode } from "../../src/grpc/status.ts";
 import fc from "../support/fast-check.ts";
 import { ManualClock } from "../support/manual-clock.ts";
+import { MemoryStream } from "../support/memory-stream.ts";
 import { Cleanups } from "../support/owner.ts";
 import { CHAT, ECHO, EXPAND } from "./echo.ts";
 import { message, nameOf, RawPeer, REQUEST } from "./raw-peer.ts";

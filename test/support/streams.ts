@@ -1,6 +1,7 @@
 /** An in-memory network for tests that must not open sockets. */
-import { MemoryStream } from "../../src/env/memory-stream.ts";
+
 import type { ByteStream, StreamAddress, StreamListener, StreamNetwork } from "../../src/env/streams.ts";
+import { MemoryStream } from "./memory-stream.ts";
 
 /** A StreamNetwork within one process. `connect` finds its listener by port and ignores the host. */
 export class MemoryNetwork implements StreamNetwork {

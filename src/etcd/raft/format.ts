@@ -1,7 +1,7 @@
-/** Formats entries, messages and Readys as text, for simulator traces and test scenarios. */
+/** Formats entries and messages as text, for simulator traces and test scenarios. */
 import { assert, unreachable } from "../../base/assert.ts";
 import { hex, type MemberId } from "../../base/ids.ts";
-import type { Change, Configuration, Entry, Message, Ready } from "../model.ts";
+import type { Change, Configuration, Entry, Message } from "../model.ts";
 import { decodeConfigEntry } from "./configuration.ts";
 
 /** Returns a member's display name. Default: its id in hex. */
@@ -22,7 +22,7 @@ export function formatConfiguration({ voters, learners }: Configuration, name: M
   return learners.length === 0 ? listed : `${listed}, learners ${learners.map(name).join(" ")}`;
 }
 
-function formatEntries(entries: readonly Entry[], name: MemberName): string {
+export function formatEntries(entries: readonly Entry[], name: MemberName): string {
   return entries.map((entry) => formatEntry(entry, name)).join(", ");
 }
 
@@ -83,33 +83,4 @@ function formatBody(message: Message, name: MemberName): string {
 
 function formatRound(round: number): string {
   return round === 0 ? "" : ` round ${round}`;
-}
-
-/** Formats a Ready as one line per action. The caller adds the member's name. */
-export function formatReady(ready: Ready, name: MemberName = hex): readonly string[] {
-  const lines: string[] = [];
-  const { leadership, hardState, entriesToPersist, entriesToApply } = ready;
-  if (leadership !== null) {
-    const leader = leadership.leader === 0n ? "no leader" : `leader ${name(leadership.leader)}`;
-    lines.push(`is ${leadership.role} at term ${leadership.term}, ${leader}`);
-  }
-  for (const message of ready.messages) lines.push(`sends ${formatMessage(message, name)}`);
-  for (const peer of ready.snapshotsToSend) lines.push(`streams a snapshot to ${name(peer)}`);
-  if (ready.snapshot !== null) {
-    const { index, term, configuration } = ready.snapshot;
-    lines.push(`installs snapshot ${index}@${term} of ${formatConfiguration(configuration, name)}`);
-  }
-  if (hardState !== null) {
-    const vote = hardState.vote === 0n ? "none" : name(hardState.vote);
-    lines.push(`saves term ${hardState.term} vote ${vote} commit ${hardState.commit}`);
-  }
-  if (entriesToPersist.length > 0) lines.push(`persists ${formatEntries(entriesToPersist, name)}`);
-  for (const message of ready.messagesAfterPersist) lines.push(`sends after sync ${formatMessage(message, name)}`);
-  if (entriesToApply.length > 0) lines.push(`applies ${formatEntries(entriesToApply, name)}`);
-  for (const { id, index } of ready.readStates) lines.push(`read ${id} may be answered at ${index}`);
-  for (const { id, reason } of ready.droppedProposals) lines.push(`drops proposal ${id}: ${reason}`);
-  for (const id of ready.droppedReads) lines.push(`drops read ${id}`);
-  for (const { id, reason } of ready.refusedChanges) lines.push(`refuses change ${id}: ${reason}`);
-  assert(lines.length > 0, "a Ready is not empty", { number: ready.number });
-  return lines;
 }

@@ -1,7 +1,7 @@
 /**
  * The policy on what a verdict may forgive. Evidence is never dropped: `waive` lowers it under the name of a row of
  * `WAIVERS`, and every output counts it. The caller establishes the waiver's condition and enforces its limits, which
- * waiver-rules.ts states.
+ * test/docs/waiver-rules.ts states for the reference.
  */
 
 import { DOUBT_CAUSES, type DoubtCause } from "../model/doubts.ts";

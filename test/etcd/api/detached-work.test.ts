@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { AssertionError } from "../../../src/base/assert.ts";
 import type { Method } from "../../../src/base/codec.ts";
-import { MemoryStream } from "../../../src/env/memory-stream.ts";
 import type { MemberBackend, RequestBackend } from "../../../src/etcd/api/backend-interfaces.ts";
 import { serveElection } from "../../../src/etcd/api/election.ts";
 import { serveKv } from "../../../src/etcd/api/kv.ts";
@@ -21,6 +20,7 @@ import { Election, KV, Lease, Maintenance, Watch } from "../../../src/proto/gen/
 import { errorTrace } from "../../grpc/direct.ts";
 import { ALLOW_ALL } from "../../support/callers.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
+import { MemoryStream } from "../../support/memory-stream.ts";
 
 const fail = (): Promise<never> => Promise.reject(new AssertionError("a bug", {}));
 

@@ -4,7 +4,6 @@
 import type { TestContext } from "node:test";
 import type { Method } from "../../../src/base/codec.ts";
 import type { ClusterId, LogIndex, MemberId, Revision, Term } from "../../../src/base/ids.ts";
-import { MemoryStream } from "../../../src/env/memory-stream.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { SILENT } from "../../../src/env/trace.ts";
 import type { MemberBackend, RequestBackend } from "../../../src/etcd/api/backend-interfaces.ts";
@@ -34,6 +33,7 @@ import {
   TxnResponse,
 } from "../../../src/proto/gen/etcdserverpb.ts";
 import { ALLOW_ALL } from "../../support/callers.ts";
+import { MemoryStream } from "../../support/memory-stream.ts";
 
 /** The fake member's default status. */
 export const STATUS: MemberStatus = {

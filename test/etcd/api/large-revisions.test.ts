@@ -1,7 +1,6 @@
 /** Every consumer of a revision gets all of a large one: watches over gRPC, locks, campaigns and observers. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { MemoryStream } from "../../../src/env/memory-stream.ts";
 import { SILENT } from "../../../src/env/trace.ts";
 import { serveElection } from "../../../src/etcd/api/election.ts";
 import { serveLock } from "../../../src/etcd/api/lock.ts";
@@ -19,6 +18,7 @@ import {
 import { Election, Lock, Watch } from "../../../src/proto/gen/rpc.ts";
 import { ALLOW_ALL } from "../../support/callers.ts";
 import { ELECTION_MS, MemberCluster } from "../../support/members.ts";
+import { MemoryStream } from "../../support/memory-stream.ts";
 import { bytes } from "../apply/arbitraries.ts";
 import { EVERYTHING } from "../apply/txns.ts";
 

@@ -1,7 +1,6 @@
 /** Tests the Lease service over an in-memory gRPC connection, with a fake backend. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { MemoryStream } from "../../../src/env/memory-stream.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { SILENT } from "../../../src/env/trace.ts";
 import type { MemberBackend } from "../../../src/etcd/api/backend-interfaces.ts";
@@ -27,6 +26,7 @@ import {
 import { Lease } from "../../../src/proto/gen/rpc.ts";
 import { ALLOW_ALL } from "../../support/callers.ts";
 import { eventually } from "../../support/etcd-server.ts";
+import { MemoryStream } from "../../support/memory-stream.ts";
 import { PROCESS } from "./fake-member.ts";
 
 /** A keepalive that stays pending until the test resolves it. */

@@ -4,7 +4,6 @@ import { createHash } from "node:crypto";
 import { type TestContext, test } from "node:test";
 import type { Method } from "../../../src/base/codec.ts";
 import type { Clock } from "../../../src/env/clock.ts";
-import { MemoryStream } from "../../../src/env/memory-stream.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { SILENT } from "../../../src/env/trace.ts";
 import type { MemberBackend, RequestBackend, SnapshotSource } from "../../../src/etcd/api/backend-interfaces.ts";
@@ -23,6 +22,7 @@ import { Maintenance } from "../../../src/proto/gen/rpc.ts";
 import { ALLOW_ALL } from "../../support/callers.ts";
 import { eventually } from "../../support/etcd-server.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
+import { MemoryStream } from "../../support/memory-stream.ts";
 
 const CHUNK_BYTES = 64 * 1024;
 

@@ -1,7 +1,6 @@
 /** Tests that unread RangeStreams use no more memory than the connection's queue limit. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { MemoryStream } from "../../../src/env/memory-stream.ts";
 import { SILENT } from "../../../src/env/trace.ts";
 import { serveKv } from "../../../src/etcd/api/kv.ts";
 import { EncodedRange } from "../../../src/etcd/apply/encoded-range.ts";
@@ -13,6 +12,7 @@ import { message, RawPeer, REQUEST } from "../../grpc/raw-peer.ts";
 import { ALLOW_ALL } from "../../support/callers.ts";
 import { eventually } from "../../support/etcd-server.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
+import { MemoryStream } from "../../support/memory-stream.ts";
 import { serve } from "./fake-member.ts";
 
 const STREAMS = 20;

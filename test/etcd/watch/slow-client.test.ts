@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import type { Revision } from "../../../src/base/ids.ts";
-import { MemoryStream } from "../../../src/env/memory-stream.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { SILENT } from "../../../src/env/trace.ts";
 import { WatchApi } from "../../../src/etcd/api/watch.ts";
@@ -16,6 +15,7 @@ import { WatchCreateRequest, WatchRequest, type WatchResponse } from "../../../s
 import { Watch } from "../../../src/proto/gen/rpc.ts";
 import { ALLOW_ALL } from "../../support/callers.ts";
 import { slowTest } from "../../support/effort.ts";
+import { MemoryStream } from "../../support/memory-stream.ts";
 
 const KEY = Buffer.from("k");
 const VALUE_BYTES = 10_000;

@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { Method } from "../../../../src/base/codec.ts";
-import { MemoryStream } from "../../../../src/env/memory-stream.ts";
 import { nodeClock } from "../../../../src/env/node/clock.ts";
 import { SILENT } from "../../../../src/env/trace.ts";
 import type { Authorizer } from "../../../../src/etcd/api/backend-interfaces.ts";
@@ -32,6 +31,7 @@ import {
 } from "../../../../src/proto/gen/etcdserverpb.ts";
 import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../../../src/proto/gen/rpc.ts";
 import { ALLOW_ALL } from "../../../support/callers.ts";
+import { MemoryStream } from "../../../support/memory-stream.ts";
 
 const REFUSED = "etcdserver: rpc not supported for learner";
 const NO_LEADER = "etcdserver: no leader";

@@ -2,9 +2,10 @@
 import assert from "node:assert/strict";
 import type { MemberId } from "../../../../src/base/ids.ts";
 import type { LogBase, Message, RaftInput } from "../../../../src/etcd/model.ts";
-import { formatMessage, formatReady } from "../../../../src/etcd/raft/format.ts";
+import { formatMessage } from "../../../../src/etcd/raft/format.ts";
 import type { RaftLimits } from "../../../../src/etcd/raft/state.ts";
 import { TestMember } from "../test-member.ts";
+import { formatReady } from "./format-ready.ts";
 
 /** How much output is recorded: nothing, role changes and results, or also every message and write. */
 export type Shown = "nothing" | "results" | "everything";

@@ -3,11 +3,11 @@
  * enforces them, so change both together.
  */
 
-import { STEP_DOWN_MS } from "../apps/model/checks.ts";
-import { UNTHROTTLED_SHARE_MIN } from "../model/host-stalls.ts";
-import type { WaiverName } from "../model/outcome.ts";
-import { UNSEEN_GROWTH_BYTES } from "../model/quota.ts";
-import { WAIVER_LIMITS } from "./waivers.ts";
+import { STEP_DOWN_MS } from "../../src/harness/apps/model/checks.ts";
+import { UNTHROTTLED_SHARE_MIN } from "../../src/harness/model/host-stalls.ts";
+import type { WaiverName } from "../../src/harness/model/outcome.ts";
+import { UNSEEN_GROWTH_BYTES } from "../../src/harness/model/quota.ts";
+import { WAIVER_LIMITS } from "../../src/harness/policy/waivers.ts";
 
 interface WaiverRule {
   /** The observed fact that must be present. */

@@ -1,5 +1,5 @@
 /** An in-memory `ByteStream` pair, for connections that need no socket. */
-import type { ByteStream, StreamHandler } from "./streams.ts";
+import type { ByteStream, StreamHandler } from "../../src/env/streams.ts";
 
 const HIGH_WATER_MARK_BYTES = 64 * 1024;
 

@@ -1,5 +1,5 @@
 /** Which shipped plan catches which mutant. */
-import type { MutantName } from "./names.ts";
+import type { MutantName } from "../../src/mutants/names.ts";
 
 /**
  * The plan that catches each mutant, or null if none does. Most mutants without a plan need a rare message order or
