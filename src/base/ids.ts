@@ -13,7 +13,6 @@ export type Term = Branded<number, "Term">;
 export type LogIndex = Branded<number, "LogIndex">;
 export type MemberId = Branded<bigint, "MemberId">;
 export type ClusterId = Branded<bigint, "ClusterId">;
-export type LeaseId = Branded<bigint, "LeaseId">;
 
 export const NO_MEMBER: MemberId = 0n as MemberId;
 

@@ -4,11 +4,9 @@ import { ConnectionError, ErrorCode } from "./frames.ts";
 /** The settings that the peer has announced (RFC 9113, section 6.5.2). */
 export interface PeerSettings {
   headerTableBytes: number;
-  enablePush: boolean;
   maxConcurrentStreams: number;
   initialWindowBytes: number;
   maxFrameBytes: number;
-  maxHeaderListBytes: number;
 }
 
 export const Setting = {
@@ -29,11 +27,9 @@ const ENTRY_BYTES = 6;
 export function defaultSettings(): PeerSettings {
   return {
     headerTableBytes: 4_096,
-    enablePush: true,
     maxConcurrentStreams: Number.POSITIVE_INFINITY,
     initialWindowBytes: 65_535,
     maxFrameBytes: FRAME_MIN_BYTES,
-    maxHeaderListBytes: Number.POSITIVE_INFINITY,
   };
 }
 
@@ -54,7 +50,6 @@ function applyOne(settings: PeerSettings, identifier: number, value: number): vo
       return;
     case Setting.ENABLE_PUSH:
       if (value > 1) throw new ConnectionError(ErrorCode.PROTOCOL_ERROR, "ENABLE_PUSH must be 0 or 1");
-      settings.enablePush = value === 1;
       return;
     case Setting.MAX_CONCURRENT_STREAMS:
       settings.maxConcurrentStreams = value;
@@ -71,10 +66,7 @@ function applyOne(settings: PeerSettings, identifier: number, value: number): vo
       }
       settings.maxFrameBytes = value;
       return;
-    case Setting.MAX_HEADER_LIST_SIZE:
-      settings.maxHeaderListBytes = value;
-      return;
-    default: // unknown settings are ignored (RFC 9113, section 6.5.2)
+    default: // MAX_HEADER_LIST_SIZE is advisory, and unknown settings are ignored (RFC 9113, section 6.5.2)
   }
 }
 

@@ -43,8 +43,6 @@ export interface PhaseRun {
   readonly endNs: number;
   /** Dropped requests: due, but not sent because too many were in flight. */
   readonly unsent: number;
-  /** This process's user and system CPU time between start and stop. */
-  readonly clientCpuMicros: number;
   /** The utilization of the busiest thread's event loop between start and stop, from 0 to 1. */
   readonly busy: number;
 }
@@ -167,16 +165,12 @@ export class PhaseRunner {
     this.running = isSlice ? { name, ...extent } : { name, startNs, durationMs: extent };
     this.isStarting = true;
     onEvent({ atNs: startNs, kind: isSlice ? "slice-started" : "phase-started", phase: name });
-    const cpuBefore = process.cpuUsage();
     const idleBefore = performance.eventLoopUtilization();
-    let clientCpuMicros = 0;
     let busy = 0;
     let stopNs = startNs;
     const stopped = (workersBusy = 0): void => {
       this.isStarting = false;
       stopNs = this.#options.nowNs();
-      const { user, system } = process.cpuUsage(cpuBefore);
-      clientCpuMicros = user + system;
       busy = Math.max(workersBusy, performance.eventLoopUtilization(idleBefore).utilization);
       if (!isSlice) onEvent({ atNs: stopNs, kind: "phase-ended", phase: name });
     };
@@ -185,7 +179,7 @@ export class PhaseRunner {
       const endNs = this.#options.nowNs();
       // A slice lasts until its last response. Otherwise the requests in flight at its end would cost it no time.
       if (isSlice) onEvent({ atNs: endNs, kind: "slice-ended", phase: name });
-      return { phase: name, startNs, stopNs, endNs, unsent, clientCpuMicros, busy };
+      return { phase: name, startNs, stopNs, endNs, unsent, busy };
     } finally {
       this.running = null;
     }

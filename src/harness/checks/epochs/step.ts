@@ -30,8 +30,6 @@ export interface Carry {
 /** `mergeEpochs` says which parts of the result are the epoch's own. */
 export interface EpochResult extends Checked {
   readonly carry: Carry;
-  /** Whether a check found a violation in this step. It may lie in an earlier segment. */
-  readonly hasNewViolation: boolean;
   /** The entries that the caller must add to the archive before the next step. */
   readonly archived: readonly ArchiveEntry[];
 }
@@ -71,7 +69,6 @@ export function checkEpoch(
     ...checked,
     checks: isLate ? checked.checks.map(doubtedAsLate) : checked.checks,
     archived: model.archived,
-    hasNewViolation: checked.checks.some(({ verdict }) => verdict === "invalid"),
     carry: { model: model.carry, checks: states, untilNs: segment.untilNs, identities, clockRates },
   };
 }

@@ -131,7 +131,10 @@ class QuietRun {
     for (let epoch = 0; epoch < epochs; epoch++) {
       this.write({ kind: "put", key: "other", value: `${this.revision}` }, { kind: "put" });
       this.#records.push({ type: "compaction", revision: this.revision, outcome: { kind: "ok" }, ...this.#step() });
-      equal(this.#check(false).hasNewViolation, false);
+      equal(
+        this.#check(false).checks.some(({ verdict }) => verdict === "invalid"),
+        false,
+      );
     }
   }
 
