@@ -1,4 +1,5 @@
 /** A mutation in which compaction deletes too much. */
+import { getOrAdd } from "../base/get-or-add.ts";
 import { type MemberStorage, storageWith } from "../etcd/member/storage.ts";
 
 type Buffer = MemberStorage["buffer"];
@@ -11,12 +12,7 @@ export function compactsTooMuch(storage: MemberStorage): MemberStorage {
     ...storageWith(storage, {}),
     get buffer() {
       const { buffer } = storage;
-      let made = greedy.get(buffer);
-      if (made === undefined) {
-        made = greedyBuffer(buffer);
-        greedy.set(buffer, made);
-      }
-      return made;
+      return getOrAdd(greedy, buffer, () => greedyBuffer(buffer));
     },
   };
 }

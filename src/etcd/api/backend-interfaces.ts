@@ -2,7 +2,9 @@
  * The interfaces through which the gRPC services reach the member, and helpers that convert their results for gRPC
  * handlers. The implementations are injected, so this folder does not know how requests are executed.
  */
+
 import type { Pieces } from "../../base/codec.ts";
+import { getOrAdd } from "../../base/get-or-add.ts";
 import type { MemberId, Revision } from "../../base/ids.ts";
 import type { ServerCall } from "../../grpc/server.ts";
 import { GrpcError } from "../../grpc/status.ts";
@@ -148,12 +150,7 @@ const statuses = new Map<EtcdError, GrpcError>();
  * here.
  */
 export function grpcErrorOf(error: EtcdError): GrpcError {
-  let status = statuses.get(error);
-  if (status === undefined) {
-    status = new GrpcError(error.code, error.message);
-    statuses.set(error, status);
-  }
-  return status;
+  return getOrAdd(statuses, error, () => new GrpcError(error.code, error.message));
 }
 
 /** Converts a result for a unary handler: returns the response or throws `GrpcError`, synchronously where possible. */

@@ -2,16 +2,13 @@
 
 import { statfsSync } from "node:fs";
 import { messageOf } from "../../base/error-message.ts";
+import { codeOf } from "../../env/node/disk.ts";
 import { DamageError } from "../backend/backend.ts";
 import { WalDamageError } from "../wal/segment.ts";
 
 /** The environment (disk, ports, files) prevents the server from running. Printed as one line, with exit code 69. */
 export class EnvironmentError extends Error {
   override readonly name = "EnvironmentError";
-}
-
-export function codeOf(error: unknown): unknown {
-  return error instanceof Error && "code" in error ? error.code : undefined;
 }
 
 export function isSystemError(error: unknown): boolean {

@@ -8,7 +8,9 @@
  *                               persisted, since each key's version names its lease
  *   load                        called at startup and after a snapshot, before the keys are replayed into `attach`
  */
+
 import { assert } from "../../base/assert.ts";
+import { bytesAfter } from "../../base/bytes.ts";
 import { hex } from "../../base/ids.ts";
 import { Lease as StoredLease } from "../../proto/gen/leasepb.ts";
 import type { Bucket, BucketReader } from "../backend/backend.ts";
@@ -105,7 +107,7 @@ export class Leases implements LeasesView {
         last = key;
         read++;
       }
-      from = last === null || read < LOAD_BATCH ? null : successorKey(last);
+      from = last === null || read < LOAD_BATCH ? null : bytesAfter(last);
       if (from !== null) await pause();
     }
   }
@@ -252,11 +254,4 @@ function bucketKey(id: bigint): Uint8Array {
   const key = Buffer.alloc(8);
   key.writeBigUInt64BE(BigInt.asUintN(64, id));
   return key;
-}
-
-/** The smallest key greater than `key`. */
-function successorKey(key: Uint8Array): Uint8Array {
-  const next = new Uint8Array(key.length + 1);
-  next.set(key);
-  return next;
 }

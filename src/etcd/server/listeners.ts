@@ -1,9 +1,11 @@
 /** Opens the listeners for the URLs of a --listen-* flag. */
+
 import { messageOf } from "../../base/error-message.ts";
+import { codeOf } from "../../env/node/disk.ts";
 import type { StreamListener } from "../../env/streams.ts";
 import type { Trace } from "../../env/trace.ts";
 import type { GrpcServer } from "../../grpc/server.ts";
-import { codeOf, EnvironmentError } from "../boot/environment.ts";
+import { EnvironmentError } from "../boot/environment.ts";
 import type { Network } from "../boot/network.ts";
 import type { Url } from "../config/url.ts";
 

@@ -1,4 +1,5 @@
 /** Reads from Linux's /proc who uses the host, and what a run's processes wait for. It needs no privileges. */
+import { sum } from "../../base/sum.ts";
 import { cpuLimits } from "./cpu-limits.ts";
 import { type CpuTimes, cpuTimes } from "./cpu-times.ts";
 import { type ProcessTimes, procEntries, processTree, procFile, threadState } from "./pid.ts";
@@ -80,8 +81,4 @@ function threadWaitSeconds(pid: number, thread: string): number {
 /** 0 for a process of another user. */
 function writtenBytes(pid: number): number {
   return Number(/^write_bytes: (\d+)/m.exec(procFile(pid, "io"))?.[1] ?? 0);
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }

@@ -52,7 +52,7 @@ export function evaluateSeries(waiver: SeriesWaiver, given: readonly SeriesRun[]
   return { runs, total, inconclusive, masked, isWithinLimit, isConclusive: !runs.some(isInconclusive) };
 }
 
-function isInconclusive({ evidence }: SeriesRun): boolean {
+export function isInconclusive({ evidence }: Pick<SeriesRun, "evidence">): boolean {
   return evidence.some(({ kind }) => statusOf(kind) === "INCONCLUSIVE");
 }
 

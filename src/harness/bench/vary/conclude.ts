@@ -1,9 +1,11 @@
 /** Decides which combinations of `run --vary` meet the thresholds, and the outcome of the whole series. */
+
 import type { Cell } from "../../model/capacity.ts";
 import type { StopSignal } from "../../model/events.ts";
 import { decideOutcome, type Evidence, interruptEvidence, type Outcome, statusOf } from "../../model/outcome.ts";
 import { type NetworkPath, onSamePath, plannedPath } from "../../model/proxies.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
+import { isInconclusive } from "../../policy/series.ts";
 import { waive } from "../../policy/waivers.ts";
 import { type MetricSummary, summarize } from "./metrics.ts";
 import { ROUNDS, runName, type Variant, type VariedRun, variantName } from "./rounds.ts";
@@ -88,10 +90,6 @@ export function conclude(
 /** Whether the combination can be recommended. */
 export function isSuitable({ thresholds, hasFailed }: Combination): boolean {
   return thresholds === "met" && !hasFailed;
-}
-
-export function isInconclusive({ evidence }: VariedRun): boolean {
-  return evidence.some(({ kind }) => statusOf(kind) === "INCONCLUSIVE");
 }
 
 function combinationOf({ cell, plan }: Variant, runs: readonly VariedRun[], needed: number): Combination {

@@ -6,6 +6,7 @@ import { capitalize, formatChange, formatMetric, NO_VALUE, plural } from "../../
 import type { MetricUnit } from "../../model/metric.ts";
 import { headlineOf, statusOf } from "../../model/outcome.ts";
 import type { Qualifier } from "../../model/qualifiers.ts";
+import { isInconclusive } from "../../policy/series.ts";
 import { nextStepsOf } from "../../report/document/head.ts";
 import {
   type Block,
@@ -23,7 +24,7 @@ import { metricPhrase } from "../../report/text/metric-change.ts";
 import { measuredText } from "../../report/text/threshold.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
 import { type MetricChart, metricSpec } from "./chart.ts";
-import { type Combination, isInconclusive, isSuitable, THRESHOLDS_SUBJECT, type VaryResult } from "./conclude.ts";
+import { type Combination, isSuitable, THRESHOLDS_SUBJECT, type VaryResult } from "./conclude.ts";
 import { type Estimate, INTERVAL_RUNS_MIN, isRelative, type MetricSummary } from "./metrics.ts";
 import { variantName } from "./rounds.ts";
 

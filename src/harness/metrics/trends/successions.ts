@@ -4,6 +4,7 @@
  * new target continues the old one's series. A target that returns rejoins that series, unless `separationOf` keeps it
  * apart from a target that ran in between.
  */
+import { getOrAdd } from "../../../base/get-or-add.ts";
 import { SUFFIXES_PATTERN } from "../../model/plan.ts";
 import { type Acceptance, runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { BASELINE_MIN } from "./baseline.ts";
@@ -59,11 +60,7 @@ export class Successions {
     for (const suiteRun of suiteRuns) {
       // A shard may lack targets that have not gone, so only its merge counts, unless it is the run to evaluate.
       if ((suiteRun.shard?.of ?? 1) > 1 && suiteRun !== suiteRuns.at(-1)) continue;
-      for (const [group, lineup] of lineupsOf(suiteRun, this.renames)) {
-        const lineups = groups.get(group) ?? [];
-        groups.set(group, lineups);
-        lineups.push(lineup);
-      }
+      for (const [group, lineup] of lineupsOf(suiteRun, this.renames)) getOrAdd(groups, group, () => []).push(lineup);
     }
     for (const lineups of groups.values()) {
       const { suite, plan } = lineups[0] as Lineup;
@@ -162,8 +159,7 @@ function separationOf(lineups: readonly Lineup[]): (a: string, b: string) => boo
   for (const { entries } of lineups)
     for (const entry of entries) {
       const { target } = entry;
-      const beside = neighbours.get(target) ?? new Set<string>();
-      neighbours.set(target, beside);
+      const beside = getOrAdd(neighbours, target, () => new Set());
       for (const other of entries) beside.add(other.target);
       if (hasRun(entry) && !entry.isReplaceable) separateRuns.set(target, (separateRuns.get(target) ?? 0) + 1);
     }

@@ -175,14 +175,7 @@ export function conditionsOf({ suiteRun, version, measured }: Measured): string 
 export function comparableGroups<Point extends Measured>(
   points: readonly Point[],
 ): ReadonlyMap<string, readonly Point[]> {
-  const groups = new Map<string, Point[]>();
-  for (const point of points) {
-    const key = conditionsOf(point);
-    const same = groups.get(key) ?? [];
-    groups.set(key, same);
-    same.push(point);
-  }
-  return groups;
+  return Map.groupBy(points, (point) => conditionsOf(point));
 }
 
 function stepsAmong(

@@ -34,12 +34,7 @@ interface Streak {
  * run; plans that are no longer run come last.
  */
 export function suiteTables(suiteRuns: readonly SuiteRun[]): readonly SuiteTable[] {
-  const suites = new Map<string, [SuiteRun, ...SuiteRun[]]>();
-  for (const suiteRun of [...suiteRuns].reverse()) {
-    const same = suites.get(suiteRun.suite);
-    if (same === undefined) suites.set(suiteRun.suite, [suiteRun]);
-    else same.push(suiteRun);
-  }
+  const suites = Map.groupBy(suiteRuns.toReversed(), ({ suite }) => suite) as Map<string, [SuiteRun, ...SuiteRun[]]>;
   return [...suites].map(([suite, same]) => ({ suite, suiteRuns: same, rows: rowsOf(same) }));
 }
 

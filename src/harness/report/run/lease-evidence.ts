@@ -187,11 +187,7 @@ function episodesOf(
   logs: ReadonlyMap<string, MemberLog>,
   counted: Readonly<Record<string, number>>,
 ): readonly LossEpisode[] {
-  const byFault = new Map<FaultSpan | null, EarlyExpiry[]>();
-  for (const each of expiries) {
-    const fault = faults.findLast(({ fromNs }) => fromNs <= each.gone.endNs) ?? null;
-    byFault.set(fault, [...(byFault.get(fault) ?? []), each]);
-  }
+  const byFault = Map.groupBy(expiries, ({ gone }) => faults.findLast(({ fromNs }) => fromNs <= gone.endNs) ?? null);
   return [...byFault].slice(0, EPISODES_MAX).map(([fault, losses]) => episode(fault, losses, logs, counted));
 }
 

@@ -3,6 +3,7 @@
  * strings. Any other workload is refused, because an operation that is not modelled could have changed any key.
  */
 
+import { getOrAdd } from "../../../base/get-or-add.ts";
 import { type ImportedHistory, type ImportedOperation, SINGLE_REGISTER } from "../../history/imported.ts";
 import { showEdn } from "./edn.ts";
 import { ImportError } from "./input.ts";
@@ -105,9 +106,7 @@ export class JepsenHistory implements EventSink {
   }
 
   #record(key: string, operation: ImportedOperation<Decoded["action"]>): void {
-    const operations = this.#keys.get(key);
-    if (operations === undefined) this.#keys.set(key, [operation]);
-    else operations.push(operation);
+    getOrAdd(this.#keys, key, () => []).push(operation);
   }
 }
 

@@ -79,13 +79,7 @@ function groupBy<Item>(
   items: readonly Item[],
   keyOf: (item: Item) => unknown,
 ): readonly (readonly [Item, ...Item[]])[] {
-  const groups = new Map<unknown, [Item, ...Item[]]>();
-  for (const item of items) {
-    const group = groups.get(keyOf(item));
-    if (group === undefined) groups.set(keyOf(item), [item]);
-    else group.push(item);
-  }
-  return [...groups.values()];
+  return [...Map.groupBy(items, keyOf).values()] as [Item, ...Item[]][];
 }
 
 /** A check's heading. That of a plugin's check is stored in its result. */
