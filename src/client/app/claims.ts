@@ -110,10 +110,7 @@ export class Claims {
       this.#suspects.get(id)?.cancel();
       return first;
     }
-    let wake = (): void => {};
-    const woken = new Promise<void>((resolve) => {
-      wake = resolve;
-    });
+    const { promise: woken, resolve: wake } = Promise.withResolvers<void>();
     turn.waiters.add(wake);
     await cancellation.race(woken).catch((error) => {
       // If the turn has come at the same moment, take it, so that the failure passes it on.

@@ -218,12 +218,7 @@ class MemoryBackend implements Backend {
 }
 
 function makeFlush(): Flush {
-  let resolve = (): void => {};
-  let reject: Flush["reject"] = () => {};
-  const done = new Promise<void>((yes, no) => {
-    resolve = yes;
-    reject = no;
-  });
+  const { promise: done, resolve, reject } = Promise.withResolvers<void>();
   // Callers that await the promise see the failure; an unawaited one must not crash the process.
   done.catch(() => {});
   return { done, resolve, reject };

@@ -9,9 +9,9 @@ import type { MemberOptions } from "./options.ts";
 import type { Command } from "./proposals.ts";
 
 export class Publisher {
+  readonly #published = Promise.withResolvers<void>();
   /** Resolves once the publish entry is applied and `mayServe` has returned true. */
-  readonly done: Promise<void>;
-  #resolve: () => void = () => {};
+  readonly done: Promise<void> = this.#published.promise;
   #isDone = false;
   readonly #options: MemberOptions;
   readonly #propose: (command: Command) => Promise<Outcome>;
@@ -19,9 +19,6 @@ export class Publisher {
   constructor(options: MemberOptions, propose: (command: Command) => Promise<Outcome>) {
     this.#options = options;
     this.#propose = propose;
-    this.done = new Promise((resolve) => {
-      this.#resolve = resolve;
-    });
   }
 
   get isDone(): boolean {
@@ -47,6 +44,6 @@ export class Publisher {
     });
     if (mayServe !== undefined && !(await mayServe())) return;
     this.#isDone = true;
-    this.#resolve();
+    this.#published.resolve();
   }
 }

@@ -66,11 +66,11 @@ export class SnapshotReceiver {
 }
 
 class Incoming {
+  readonly #start = Promise.withResolvers<SnapshotStart | null>();
   /** Resolves with the stream's first part, or with null if it was rejected or broke before that. */
-  readonly started: Promise<SnapshotStart | null>;
+  readonly started: Promise<SnapshotStart | null> = this.#start.promise;
   readonly #stream: SnapshotStream;
   readonly #options: SnapshotReceiverOptions;
-  #resolveStarted: (start: SnapshotStart | null) => void = () => {};
   #begun = false;
   #chunks: Uint8Array[] = [];
   #checksum: number | null = null;
@@ -81,9 +81,6 @@ class Incoming {
   constructor(stream: SnapshotStream, options: SnapshotReceiverOptions) {
     this.#stream = stream;
     this.#options = options;
-    this.started = new Promise((resolve) => {
-      this.#resolveStarted = resolve;
-    });
     this.#startIdleTimer();
   }
 
@@ -105,7 +102,7 @@ class Incoming {
     const reason = this.#options.whyRejected(start);
     if (reason === null) {
       this.#begun = true;
-      this.#resolveStarted(start);
+      this.#start.resolve(start);
     } else {
       this.break(reason);
     }
@@ -116,7 +113,7 @@ class Incoming {
     if (this.#broken !== null || this.#checksum !== null) return;
     this.#broken = reason;
     this.#timer?.cancel();
-    this.#resolveStarted(null);
+    this.#start.resolve(null);
     if (!this.#begun) this.#reject(reason);
     this.#notify();
   }

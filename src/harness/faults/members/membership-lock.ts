@@ -24,8 +24,8 @@ export function lockConfiguration(cluster: LaunchedCluster): Promise<() => void>
 
 async function lock(queues: Queues, cluster: LaunchedCluster): Promise<() => void> {
   const before = queues.get(cluster);
-  let end = (): void => undefined;
-  queues.set(cluster, new Promise((resolve) => (end = resolve)));
+  const { promise: ended, resolve: end } = Promise.withResolvers<void>();
+  queues.set(cluster, ended);
   await before;
   return end;
 }

@@ -43,8 +43,8 @@ class UpgradeChain {
    */
   takeTurn(fault: string, result: KeyedBuild): (steps: () => Promise<void>) => Promise<void> {
     const earlier = this.#failed;
-    let end: (failed: string | null) => void = () => undefined;
-    this.#failed = new Promise((resolve) => (end = resolve));
+    const { promise, resolve: end } = Promise.withResolvers<string | null>();
+    this.#failed = promise;
     this.#last = result;
     this.#waiting.push(fault);
     return async (steps) => {

@@ -80,9 +80,7 @@ async function fetchBody(endpoint: EngineEndpoint, path: string, signal: AbortSi
   const incoming = await new Promise<IncomingMessage>((resolve, reject) => {
     const createConnection = (): ReturnType<typeof dialEngine> => dialEngine(endpoint);
     const headers = { host: "docker", connection: "close" };
-    const outgoing = request({ createConnection, path, headers, signal }, resolve);
-    outgoing.on("error", reject);
-    outgoing.end();
+    request({ createConnection, path, headers, signal }, resolve).on("error", reject).end();
   });
   let text = "";
   incoming.setEncoding("utf8");

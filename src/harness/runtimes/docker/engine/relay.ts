@@ -1,4 +1,5 @@
 /** A local Unix socket that relays to a remote engine. */
+import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -22,9 +23,6 @@ export async function relayEngine(endpoint: EngineEndpoint): Promise<string> {
   });
   server.unref();
   const path = join(folder, "docker.sock");
-  await new Promise<void>((resolve, reject) => {
-    server.once("error", reject);
-    server.listen(path, resolve);
-  });
+  await once(server.listen(path), "listening");
   return path;
 }
