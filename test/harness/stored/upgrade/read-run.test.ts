@@ -90,11 +90,15 @@ test("a stall is assumed only after a long scheduling delay, and only if the run
   assert.deepEqual(withAssumedStalls({ ...delayed(251e6), starvation: [] }).starvation, []);
 });
 
-test("d24d2161: a run with the standard spellings and one wording is read as it was stored", () => {
+test("d24d2161: a run with the standard spellings and one wording is read as stored, but for `partial`", () => {
   const folder = "test/harness/stored/d24d2161";
   const { plan, samples } = readRun(folder);
-  for (const [name, read] of Object.entries({ plan, samples, verdict: readVerdict(folder) }))
-    assert.deepEqual(read, JSON.parse(readFileSync(join(folder, `${name}.json`), "utf8")), name);
+  const stored = (name: string) => JSON.parse(readFileSync(join(folder, `${name}.json`), "utf8"));
+  assert.deepEqual([plan, samples], [stored("plan"), stored("samples")]);
+  const verdict = stored("verdict");
+  const [{ partial, ...result }] = verdict.thresholds;
+  const thresholds = [{ ...result, qualifiers: [{ kind: "before-faults", ...partial }] }];
+  assert.deepEqual(readVerdict(folder), { ...verdict, thresholds });
 });
 
 test("4dbc14c0: the run of a test's cluster keeps the test's failure, its events and its threshold", async (t) => {
