@@ -1,5 +1,7 @@
 /** Servers that are safe but unavailable: the liveness check, or a comparison with a healthy build, must fail them. */
+
 import { NO_MEMBER } from "../base/ids.ts";
+import { withMethods } from "../base/with-methods.ts";
 import type { Clock } from "../env/clock.ts";
 import { ETCD_ERRORS, type EtcdError } from "../etcd/errors.ts";
 import { SERVER_CALLER } from "../etcd/model.ts";
@@ -53,28 +55,22 @@ function allButOne(count: number): number {
 /** Refuses serializable reads while the member knows no leader, although they need none. */
 function readsNeedLeader(): MutationHooks {
   return {
-    requests: (requests, member) => ({
-      range: (request, ...rest) =>
-        request.serializable && member.leader === NO_MEMBER ? ETCD_ERRORS.noLeader : requests.range(request, ...rest),
-      put: (...args) => requests.put(...args),
-      deleteRange: (...args) => requests.deleteRange(...args),
-      txn: (...args) => requests.txn(...args),
-      compact: (...args) => requests.compact(...args),
-    }),
+    requests: (requests, member) =>
+      withMethods(requests, {
+        range: (request, ...rest) =>
+          request.serializable && member.leader === NO_MEMBER ? ETCD_ERRORS.noLeader : requests.range(request, ...rest),
+      }),
   };
 }
 
 /** Fails the read with which the server checks its own health, and serves those of its clients. */
 function falseUnhealthy(): MutationHooks {
   return {
-    requests: (requests) => ({
-      range: (request, caller, ...rest) =>
-        caller === SERVER_CALLER ? INTERNAL : requests.range(request, caller, ...rest),
-      put: (...args) => requests.put(...args),
-      deleteRange: (...args) => requests.deleteRange(...args),
-      txn: (...args) => requests.txn(...args),
-      compact: (...args) => requests.compact(...args),
-    }),
+    requests: (requests) =>
+      withMethods(requests, {
+        range: (request, caller, ...rest) =>
+          caller === SERVER_CALLER ? INTERNAL : requests.range(request, caller, ...rest),
+      }),
   };
 }
 
@@ -82,13 +78,10 @@ function falseUnhealthy(): MutationHooks {
 function rarePuts(instead: () => ReturnType<ClientRequests["put"]>): MutationHooks {
   let puts = 0;
   return {
-    requests: (requests) => ({
-      range: (...args) => requests.range(...args),
-      put: (...args) => (puts++ % SERVED_ONE_IN === 0 ? requests.put(...args) : instead()),
-      deleteRange: (...args) => requests.deleteRange(...args),
-      txn: (...args) => requests.txn(...args),
-      compact: (...args) => requests.compact(...args),
-    }),
+    requests: (requests) =>
+      withMethods(requests, {
+        put: (...args) => (puts++ % SERVED_ONE_IN === 0 ? requests.put(...args) : instead()),
+      }),
   };
 }
 

@@ -145,9 +145,7 @@ export function readRecord(input: unknown, line = 0): HistoryRecord {
 
 function readOperation(fields: Fields, line: number): OperationRecord {
   const request = readRequest(object(fields["request"], "request"));
-  const startNs = nonNegative(fields, "startNs");
-  const endNs = nonNegative(fields, "endNs");
-  if (endNs < startNs) throw new RecordError("endNs: must not be before startNs");
+  const { startNs, endNs } = readTimes(fields);
   const outcome = readOutcome(object(fields["outcome"], "outcome"));
   if (outcome.kind === "ok" && outcome.response.kind !== request.kind)
     throw new RecordError("outcome: the response kind does not match the request kind");

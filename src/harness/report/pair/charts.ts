@@ -95,7 +95,7 @@ export function distributionCharts(pair: RunPair): Html | null {
       .map((one) => ({
         ...keyOf(run),
         class: one.class,
-        points: slowerThan(one).map(({ ms, share }) => [Math.round(ms * 1e6), Number(share.toPrecision(3))] as const),
+        points: slowerThan(one),
       })),
   );
   const plots = OPERATION_CLASSES.map(

@@ -18,7 +18,7 @@ export function distributionPlots({ windows, distributions }: Samples): Html | n
     window: one.window,
     label: OPERATIONS[one.class].label,
     colour: `var(--${one.class})`,
-    points: slowerThan(one).map(({ ms, share }) => [Math.round(ms * 1e6), Number(share.toPrecision(3))] as const),
+    points: slowerThan(one),
   }));
   const xs = lines.flatMap(({ points }) => points.map(([ns]) => ns));
   const smallest = Math.min(...lines.flatMap(({ points }) => points.map(([, share]) => share)));
