@@ -13,8 +13,8 @@ const WORDS_MIN = 3;
 const COMMENT = /^\s*(?:\/\/|\/?\*).*$/gm;
 const WORDS = /[A-Za-z'-]+(?:[,:;]? [A-Za-z'-]+){2,}/g;
 /** An assertion, or a pattern in a table of cases. */
-const EXPECTATION = /\bassert\b[^]*?;$|(?<=[(,:=[]\s*)\/[^\s/*].*\/[a-z]*(?=[,;)\].])/gm;
-const SLOW_TEST = /^(?:slowTest|nightlyTest)\([^]*?^\}\);$/gm;
+const EXPECTATION = /\bassert\b[\s\S]*?;$|(?<=[(,:=[]\s*)\/[^\s/*].*\/[a-z]*(?=[,;)\].])/gm;
+const SLOW_TEST = /^(?:slowTest|nightlyTest)\([\s\S]*?^\}\);$/gm;
 
 const codeOf = (file: string): string => readFileSync(file, "utf8").replace(COMMENT, "");
 

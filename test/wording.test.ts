@@ -22,7 +22,7 @@ const ROOTS = [
 
 /** Generated code, recorded data, fixtures of released formats, binary files, and this file's own examples. */
 const SKIPPED =
-  /\/(gen|node_modules)\/|\/released[/-][^.]*\.(?!ts$|test\.ts$)|\.(gz|pem|crl|webp|png|jsonl?|log|html)$|\/wording\.test\.ts$/;
+  /\/(gen|node_modules)\/|\/released[/-][^.]*\.(?!ts$|test\.ts$)|\.(gz|pem|crl|webp|png|jsonl?|log|html)$|\/(wording\.test\.ts|slow-phrases\.txt)$/;
 
 const COMMENT_MAX_COLUMNS = 120;
 
