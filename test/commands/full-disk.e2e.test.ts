@@ -4,7 +4,9 @@ import { appendFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } f
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import { parse } from "yaml";
+import { toWriteError } from "../../src/harness/run/write-error.ts";
 import { type CommandResult, Faultline, Workspace } from "../support/faultline.ts";
+import { ANY, patternOf, startOf } from "../support/shown.ts";
 import { smallDisk, whyNoSmallDisk } from "../support/small-disk.ts";
 
 const PLAN = `
@@ -53,13 +55,14 @@ async function fillingAt(
 test("members that exit on the full disk do not fail a run", options, async (t) => {
   const { code, stderr } = await fillingAt(t, /steady/, ["run", place.plan, "--duration", "5s"]);
   assert.equal(code, 69, stderr);
-  assert.match(stderr, /ENOSPC.*there is no verdict/);
+  const full = Object.assign(new Error(`ENOSPC${ANY}`), { syscall: "write" });
+  assert.match(stderr, patternOf(toWriteError(full, ANY, null).message));
 });
 
 test("a crash from before the disk filled stays a FAIL, without the crashes that followed", options, async (t) => {
   const args = ["run", place.plan, "--members", "3", "--duration", "4s", "--json"];
   const { code, stdout, stderr } = await fillingAt(t, /n1 .*SIGABRT/, args, async (command, reports) => {
-    await command.waitForStderr(/phase "steady" begins/);
+    await command.waitForStderr(startOf("steady"));
     const [run] = readdirSync(reports);
     const { processes } = JSON.parse(readFileSync(join(reports, run, "processes.json"), "utf8"));
     process.kill(processes.find(({ name }) => name === "n1").pid, "SIGABRT");
@@ -78,7 +81,7 @@ test("shrink prints the smallest plan so far", options, async (t) => {
   const { code, stdout, stderr } = await fillingAt(t, /: accepted/, args);
   assert.equal(code, 69, stderr);
   assert.equal(parse(stdout).phases.length, 1, stderr);
-  assert.match(stdout, /It may not be minimal: the disk is full/);
+  assert.match(stdout, /^#.*\bdisk\b/m, "a comment says why the search has stopped");
 });
 
 test("shrink saves its plan beside a run on another disk", options, async (t) => {
@@ -100,23 +103,26 @@ test("shrink prints a plan that the run's folder refuses for another reason", as
   const { code, stdout, stderr } = await new Faultline(["shrink", run, "--runs", "3"]).ended;
   assert.equal(code, 69, stderr);
   assert.equal(parse(stdout)?.phases.length, 1, stderr);
-  assert.match(stderr, /cannot save the plan in /);
+  assert.match(stderr, new RegExp(`${RegExp.escape(run)}: E[A-Z]+: `));
 });
 
 test("a hunt ends, and blames nothing on the store", options, async (t) => {
   const findings = join(place.folder, "findings.json");
   const args = ["hunt", "--seed", "1", "--budget", "1h", "--findings", findings, "--json"];
-  const { code, stdout, stderr } = await fillingAt(t, /running random plans/, args);
+  const { code, stdout, stderr } = await fillingAt(t, /\bts\b.*\bseed 1\b/, args);
   assert.equal(code, 69, stderr);
   assert.deepEqual(JSON.parse(stdout).groups, []);
-  assert.match(stdout, /The search ended because the disk is full/);
+  assert.ok(
+    JSON.parse(stdout).outcome.reasons.some(({ isDiskFull }) => isDiskFull),
+    stdout,
+  );
 });
 
 test("fixed does not count the runs on a full disk as runs of the old build", options, async (t) => {
   const args = ["fixed", failing, "--old", "mutant:ignore-compares", "--new", "ts"];
-  const { code, stderr } = await fillingAt(t, /the old build: 1 of 1 run/, args);
+  const { code, stderr } = await fillingAt(t, /\bold\b\D+1\D+1 run/, args);
   assert.equal(code, 69, stderr);
-  assert.match(stderr, /the disk is full, so the test ends without a result/);
+  assert.match(stderr.trimEnd().split("\n").at(-1), /\bdisk\b/);
 });
 
 test("bench capacity prints the steps so far", options, async (t) => {

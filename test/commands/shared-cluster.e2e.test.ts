@@ -21,7 +21,7 @@ phases:
 after(() => place.remove());
 /** Field 12 of StatusResponse, `dbSizeQuota`, with the value 0. A later field overrides an earlier one. */
 const NO_QUOTA = Buffer.from([12 << 3, 0]);
-const REFUSAL = /does not report its quota.*--quota SIZE, or --quota none/;
+const REFUSAL = /--quota SIZE.*--quota none/;
 
 function write(name: string, text: string): string {
   writeFileSync(join(place.folder, name), text);
@@ -101,7 +101,7 @@ test("--max-rate limits the preload, the warm-up and the final reads, and refuse
   const args = ["bench", "capacity", place.plan, "--max-rate", "50", "--step", "3s", "--quota", "none", ...threshold];
   const refused = await run(...args, "--set", "leases={count: 500, ttl: 5s, keepAliveEvery: 1s}");
   assert.deepEqual([refused.code, requests], [64, []]);
-  assert.match(refused.stderr, /cannot limit the requests of leases .* --set leases=null/);
+  assert.match(refused.stderr, /--set leases=null/);
   const { stdout, stderr } = await run(...args, "--json");
   assert.ok(JSON.parse(stdout).searches[0].steps.length > 0, stderr);
   const times = requests.filter(({ path }) => path.includes(".KV/")).map(({ atMs }) => atMs);

@@ -8,9 +8,11 @@ import { test } from "node:test";
 import { EtcdClient } from "../../src/client/node.ts";
 import { isRunning } from "../../src/harness/host/pid.ts";
 import { readRegistry } from "../../src/harness/host/pid-registry.ts";
+import { exitText } from "../../src/harness/run/managed-cluster.ts";
 import { launchCluster, run, z } from "../../src/index.ts";
 import { temporaryDirectory } from "../harness/cluster/support.ts";
 import { eventually } from "../support/etcd-server.ts";
+import { ANY, patternOf, reasonsOf } from "../support/shown.ts";
 
 test("a partitioned leader is replaced, serves no linearizable read until healed, and stop leaves nothing", async (t) => {
   const out = temporaryDirectory(t);
@@ -29,11 +31,11 @@ test("a partitioned leader is replaced, serves no linearizable read until healed
   await eventually(() => client.kv.range({ key: "k" }).then(Boolean, () => false), "the old leader serves again");
 
   await assert.rejects(cluster.inject({ pause: { member: "n4" } }), { name: "PlanError", message: /^inject: .*n3/ });
-  await assert.rejects(cluster.inject({ grow: { by: 1 } }), /grow affects how members are started/);
+  await assert.rejects(cluster.inject({ grow: { by: 1 } }), { name: "PlanError", message: /\bgrow\b.*prepareFor/ });
   assert.deepEqual((await cluster.inject({ pause: { member: "n2" } })).members, ["n2"]);
   await cluster.stop();
   assert.deepEqual([processes.length, processes.filter(isRunning), readdirSync(out)], [4, [], []]);
-  await assert.rejects(cluster.partition("leader"), /has been stopped/);
+  await assert.rejects(cluster.partition("leader"), { name: "RunError", kind: "usage" });
 });
 
 test("a fault that needs a prepared cluster and load of its own works without the plan's load", async (t) => {
@@ -54,7 +56,8 @@ test("an upgrade in place can be injected, but none by replacement", async (t) =
   const upgrade = { upgrade: { to: "ts" } };
   const cluster = await launchCluster({ out: temporaryDirectory(t), members: 2, prepareFor: [upgrade] });
   t.after(() => cluster.stop());
-  await assert.rejects(cluster.inject({ upgrade: { to: "ts", by: "replacement" } }), /changes the members for good/);
+  const replacement = cluster.inject({ upgrade: { to: "ts", by: "replacement" } });
+  await assert.rejects(replacement, { name: "PlanError", message: /^inject: upgrade .*\bendpoints\b/ });
   assert.deepEqual(await (await cluster.inject(upgrade)).heal(), { unverified: null });
 });
 
@@ -63,8 +66,9 @@ test("stop rejects after a crash, and keeps the logs", async (t) => {
   const cluster = await launchCluster({ out: temporaryDirectory(t), members: 1, log: (line) => lines.push(line) });
   const member = readRegistry(cluster.folder)?.processes.find(({ name }) => name === "n1");
   process.kill(member?.pid as number, "SIGABRT");
-  await eventually(() => lines.some((line) => line.includes("crashed")), "the crash is noticed");
-  await assert.rejects(cluster.stop(), { name: "RunError", message: /^n1 crashed/ });
+  const exit = patternOf(exitText({ member: "n1", signal: "SIGABRT", crashed: true }, ANY));
+  await eventually(() => lines.some((line) => exit.test(line)), "the crash is noticed");
+  await assert.rejects(cluster.stop(), { name: "RunError", kind: "gate", message: /^n1 / });
   assert.ok(existsSync(join(cluster.folder, "logs", "n1.log")));
 });
 
@@ -101,7 +105,8 @@ test("an aborted run is written and does not pass; a workload that throws makes 
     { out, plugins: [workload(() => Promise.reject(new Error("typo")))] },
   );
   assert.equal(broken.status, "INCONCLUSIVE");
-  assert.match(broken.headline, /workload mine failed: typo/);
+  assert.ok(reasonsOf(broken.verdict.outcome).includes("harness-failed"), broken.headline);
+  assert.match(broken.headline, /\bmine\b.*typo/);
 });
 
 test("one client can be cut off, a compaction is never silently empty, and the report has the faults", async (t) => {
@@ -118,10 +123,10 @@ test("one client can be cut off, a compaction is never silently empty, and the r
   await assert.rejects(cut.kv.range({ key: "k" }, { timeoutMs: 500 }));
   assert.deepEqual(await fault?.heal(), { unverified: null });
 
-  await assert.rejects(
-    (await cluster.inject({ compact: {} })).heal(),
-    /nothing to compact at revision 3, with keep: 100/,
-  );
+  await assert.rejects((await cluster.inject({ compact: {} })).heal(), {
+    name: "RunError",
+    message: /\b3\b.*keep: 100/,
+  });
   await cluster.compact();
   await assert.rejects(other.kv.range({ key: "k", revision: header?.revision ?? 0 }), /compacted/);
   const { status, headline, report } = await cluster.report();

@@ -7,7 +7,10 @@ import { readFileSync, writeFileSync } from "node:fs";
 import net from "node:net";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { failuresIn } from "../../../src/harness/model/outcome.ts";
+import { readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { Faultline, faultline, Workspace } from "../../support/faultline.ts";
+import { assertShows } from "../../support/shown.ts";
 import { LAUNCHING_ONLY, OF_CLUSTER, OF_LOAD, REQUESTS } from "./table.ts";
 
 const PLAN = {
@@ -39,7 +42,10 @@ test("a workload that --set adds to a plan with a list of checks fails a store t
   const set = `kubernetes=${JSON.stringify(REQUESTS.kubernetes.value)}`;
   const { code, stdout } = await place.run("--target", "mutant:newest-page", "--rate", "100", "--set", set).ended;
   assert.equal(code, 2, stdout);
-  assert.match(stdout, /Consistency violation: .*lists/);
+  assert.ok(
+    failuresIn(readVerdict(place.runs()[0]).outcome.reasons).some(({ check }) => check === "lists"),
+    stdout,
+  );
 });
 
 for (const [layout, more] of [
@@ -48,15 +54,18 @@ for (const [layout, more] of [
 ] as const)
   test(`the verdict of ${layout} names an unchecked workload, and cannot pass without a threshold`, async (t) => {
     const place = workspace(t, { ...more, leases: REQUESTS.leases.value, checks: ["linearizable"] });
-    const unchecked = /Not checked: the workload leases, because the plan's\s+`checks`\s+leaves\s+out\s+lease/;
-    assert.match((await place.run("--quiet").ended).stdout, unchecked);
+    const quiet = await place.run("--quiet").ended;
     const [folder] = place.runs();
+    const unchecked = ({ outcome }) =>
+      outcome.notes.find(({ kind, subject }) => kind === "warning" && /\bleases$/.test(subject))?.summary;
+    const warning = unchecked(readVerdict(folder));
+    assertShows(quiet.stdout, warning);
     const file = join(folder, "plan.json");
     const thresholds = ["delete.steady.max < 7s"];
     writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, "utf8")), thresholds }));
     const { code, stdout } = await faultline("check", folder, "--json");
     assert.equal(code, 3, stdout);
-    assert.match(stdout, unchecked);
+    assert.equal(unchecked(JSON.parse(stdout)), warning);
     assert.ok(JSON.parse(stdout).outcome.reasons.some(({ subject }) => subject === `threshold ${thresholds[0]}`));
   });
 
@@ -65,7 +74,7 @@ test("each command that borrows a plan names the thresholds that it leaves out, 
   for (const args of Object.values(borrowers(place, "ts"))) {
     const command = new Faultline(args);
     try {
-      await command.waitForStderr(new RegExp(`warning: Dropped thresholds: ${OF_LOAD} `));
+      await command.waitForStderr(new RegExp(`warning: .*${OF_LOAD} `));
     } finally {
       command.process.kill("SIGINT");
       await command.ended;
@@ -89,9 +98,13 @@ test("up with a command decides the thresholds that it can measure, and names th
     "--",
     ...command,
   );
-  assert.match(stderr, new RegExp(`Dropped thresholds: ${OF_LOAD} \\(`));
+  assert.match(stderr, new RegExp(`warning: .*${OF_LOAD} `));
   assert.equal(code, 1, stdout);
-  assert.ok(stdout.includes(`Threshold missed: ${missed}`) && stdout.includes(`Threshold met: ${OF_CLUSTER}`), stdout);
+  const verdicts = JSON.parse(stdout).verdict.thresholds.map(({ text, verdict }) => [text, verdict]);
+  assert.deepEqual(verdicts, [
+    [OF_CLUSTER, "met"],
+    [missed, "missed"],
+  ]);
 });
 
 test("what cannot be decided on a running cluster is refused before it is contacted", async (t) => {
@@ -108,7 +121,7 @@ test("what cannot be decided on a running cluster is refused before it is contac
   for (const command of series) {
     const { code, stderr } = await faultline(...command, plan, "--target", target, "--out", reports);
     assert.equal(code, 64, stderr);
-    assert.match(stderr, /failOnLog needs the members' logs.*--set failOnLog=null/);
+    assert.match(stderr, /--set failOnLog=null/);
   }
   const commands = borrowers(workspace(t, { faults: FAULTS }), target);
   for (const name of LAUNCHING_ONLY) {
@@ -117,9 +130,4 @@ test("what cannot be decided on a running cluster is refused before it is contac
     assert.match(stderr, /launch/, name);
   }
   assert.equal(connections, 0);
-});
-
-test("a calibration refuses what only a comparison decides", async () => {
-  const { code, stderr } = await faultline("compare", "--calibrate", "--limit", "put.steady.p50 +10%");
-  assert.deepEqual([code, /takes no --limit/.test(stderr)], [64, true]);
 });

@@ -1,6 +1,7 @@
 /** `faultline compare` against builds that fail before the first pair is measured, with the cause in the first line. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { safetySubject } from "../../../src/harness/bench/compare/safety.ts";
 import { faultline } from "../../support/faultline.ts";
 import { brokenBuild, failing, file, PHASES, SAFETY, workspace } from "./broken-builds.ts";
 
@@ -21,14 +22,16 @@ test("a violation that only the compared plan provokes fails the comparison, and
   ];
   const { code, stdout, stderr } = await faultline("compare", "mutant:ignore-compares", "ts", ...short);
   assert.equal(code, 2, stderr + stdout);
-  assert.match(stdout, /^FAIL {2}capacity run of mutant:ignore-compares: Consistency violation \(linearizable\)/m);
+  assert.match(stdout, /^FAIL {2}capacity\b.*mutant:ignore-compares.*\blinearizable\b/m);
   const kept = /report: (.*)\/report\.html/.exec(stdout)?.[1] ?? assert.fail(stdout);
   assert.equal((await faultline("check", kept)).code, 2);
 });
 
 test("compare fails a build that rejects every put", async () => {
   const b = brokenBuild("rejects", 'return { code: 13, message: "etcdserver: internal error" };');
-  await failing("rejects", b, /capacity run of ts=\S+: Liveness failure: 100 % of put requests failed/);
+  const { outcome, headline } = await failing("rejects", b, "liveness");
+  assert.match(outcome.reasons[0].outages[0].what, /put|writes/);
+  assert.match(headline, /^capacity\b.*ts=.*100 %/);
 });
 
 test("compare fails a build that crashes in its first safety run only", async () => {
@@ -36,6 +39,10 @@ test("compare fails a build that crashes in its first safety run only", async ()
     "crashes",
     'if (inSafetyRun && once()) { console.error("panic: out of luck"); process.exit(2); }',
   );
-  const { pairs } = await failing("crashes", b, /safety run of ts=\S+: n1 crashed \(out of luck\)/);
-  assert.deepEqual(pairs, []);
+  const { pairs, outcome, b: build } = await failing("crashes", b, "crash");
+  const [{ subject, failures }] = outcome.reasons;
+  assert.deepEqual(
+    [subject, failures, pairs],
+    [safetySubject(build.target), [{ kind: "crash", site: "out of luck" }], []],
+  );
 });

@@ -5,7 +5,11 @@ import { join, resolve } from "node:path";
 import { after } from "node:test";
 import { pathToFileURL } from "node:url";
 import type { Comparison } from "../../../src/harness/bench/compare/comparison.ts";
+import { comparisonDocument } from "../../../src/harness/bench/compare/document.ts";
+import type { FailureKind } from "../../../src/harness/model/outcome.ts";
+import { withShortTargets } from "../../../src/harness/report/document/result.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
+import { assertShows } from "../../support/shown.ts";
 
 export const workspace = new Workspace();
 after(() => workspace.remove());
@@ -56,8 +60,12 @@ export function brokenBuild(name: string, onPut: string): string {
   return `ts=${join(workspace.folder, name)}`;
 }
 
-/** Compares `b` with ts. Asserts exit code 1, the cause in the first line, and a failure in the JUnit file. */
-export async function failing(name: string, b: string, cause: RegExp, proof?: RegExp): Promise<Comparison> {
+/** Compares `b` with ts. Asserts exit code 1, a first reason of that kind, and a failure in the JUnit file. */
+export async function failing(
+  name: string,
+  b: string,
+  kind: FailureKind,
+): Promise<Comparison & { readonly stdout: string }> {
   const [out, junit] = [join(workspace.folder, `${name}-out`), join(workspace.folder, `${name}.xml`)];
   const short = ["--plan", PLAN, "--safety-plan", SAFETY, "--duration", "1s", "--budget", "8m", "--seed", "7"];
   const { code, stdout, stderr } = await faultline(
@@ -73,13 +81,12 @@ export async function failing(name: string, b: string, cause: RegExp, proof?: Re
     junit,
   );
   assert.equal(code, 1, stderr + stdout);
-  const [first = ""] = /^FAIL .*/m.exec(stdout) ?? [];
-  assert.match(first, /^FAIL {2}/);
-  assert.match(first, cause);
-  if (proof !== undefined) assert.match(stdout, proof);
+
   assert.match(readFileSync(junit, "utf8"), /failures="[1-9]/);
   const folder = /^report {3}(.*)\/report\.html$/m.exec(stdout)?.[1] ?? assert.fail(stdout);
   const comparison = JSON.parse(readFileSync(join(folder, "comparison.json"), "utf8")) as Comparison;
   assert.deepEqual([comparison.exitCode, comparison.outcome.status, comparison.label], [1, "FAIL", name]);
-  return comparison;
+  assert.equal(comparison.outcome.reasons[0].kind, kind, stdout);
+  assertShows(/^FAIL {2}.*/m.exec(stdout)[0], withShortTargets(comparisonDocument(comparison)).headline);
+  return { ...comparison, stdout };
 }

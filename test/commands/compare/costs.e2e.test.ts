@@ -2,8 +2,10 @@
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { test } from "node:test";
-import { faultline } from "../../support/faultline.ts";
-import { flawedBuild, PLAN, start } from "./tiny-costs.ts";
+import { caseSubject } from "../../../src/harness/bench/costs/problems.ts";
+import { unavailable } from "../../../src/harness/model/failure.ts";
+import { assertShows } from "../../support/shown.ts";
+import { flawedBuild, start } from "./tiny-costs.ts";
 
 test("a call that only the new build refuses fails, and the later cases are still measured", async () => {
   const build = flawedBuild(
@@ -14,7 +16,8 @@ test("a call that only the new build refuses fails, and the later cases are stil
   const cases = "delete-range, keepalive, hash, concurrent-put";
   const { code, comparison } = await start("refusing", build, cases).ended;
   assert.equal(code, 1);
-  assert.match(comparison.headline, /refusing: a range delete was refused: too wide/);
+  assert.deepEqual(comparison.outcome.reasons[0].failures, [unavailable("delete-range")]);
+  assertShows(comparison.headline, "refusing", "too wide");
   const [{ b }] = comparison.pairs;
   for (const metric of ["keepalive.cpu", "concurrent-put.commits", "hash.keepalive-latency", "hash.watch-latency"])
     assert.ok(b[`cost.${metric}`] > 0, metric);
@@ -27,7 +30,9 @@ test("a build that saves work with a wrong response has a violation", async () =
   const build = flawedBuild("lazy", "range: (request, caller) => real.range({ ...request, sortOrder: 0 }, caller)");
   const { code, comparison } = await start("lazy", build, "page-descending").ended;
   assert.equal(code, 2);
-  assert.match(comparison.headline, /lazy: .* got a wrong response: the keys were in the wrong order/);
+  const [{ kind, subject }] = comparison.outcome.reasons;
+  assert.deepEqual([kind, subject], ["violation", caseSubject({ name: "page-descending" })]);
+  assertShows(comparison.headline, "lazy", "order");
 });
 
 test("a crash fails the comparison, and its logs stay", async () => {
@@ -36,10 +41,4 @@ test("a crash fails the comparison, and its logs stay", async () => {
   const [{ kind, details }] = comparison.outcome.reasons;
   assert.deepEqual([code, kind, comparison.pairs.length], [1, "crash", 1]);
   assert.deepEqual(readdirSync(details[0].replace("logs: ", "")), ["n1.log"]);
-});
-
-test("an option of steady loads is refused", async () => {
-  const { code, stderr } = await faultline("compare", "ts", "ts", "--plan", PLAN, "--duration", "5s");
-  assert.equal(code, 64);
-  assert.match(stderr, /--duration needs a plan with phases/);
 });

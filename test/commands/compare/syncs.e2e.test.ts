@@ -3,8 +3,10 @@ import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { type TestContext, test } from "node:test";
+import { durabilityProviso, unsynced } from "../../../src/harness/bench/compare/syncs.ts";
 import { filesystemOf } from "../../../src/harness/host/environment.ts";
 import { faultline } from "../../support/faultline.ts";
+import { assertShows } from "../../support/shown.ts";
 import { PLAN, workspace } from "./tiny-costs.ts";
 
 const skip = existsSync("/dev/shm") && filesystemOf("/dev/shm") === "tmpfs" ? false : "/dev/shm is not a tmpfs";
@@ -27,7 +29,8 @@ function targetFile(name: string, ...flags: string[]): string {
 }
 
 function compare(t: TestContext, a: string, b: string) {
-  return faultline("compare", a, b, "--plan", PLAN, "--set", "costs.cases=[idle]", "--seed", "7", "--out", inMemory(t));
+  const options = ["--plan", PLAN, "--set", "costs.cases=[idle]", "--seed", "7", "--out", inMemory(t), "--json"];
+  return faultline("compare", a, b, ...options);
 }
 
 for (const [name, build] of [
@@ -37,12 +40,13 @@ for (const [name, build] of [
   test(`${name} fails by its own count of WAL syncs`, { skip }, async (t) => {
     const { code, stdout, stderr } = await compare(t, "ts", build());
     assert.equal(code, 2, stderr + stdout);
-    assert.match(stdout, /^FAIL .* before they are synced: .* its own metrics count no WAL sync for 100 %/m);
+    assertShows(JSON.parse(stdout).headline, unsynced({ flushed: 0, isOwnCount: true }));
   });
 
 test("without a count of syncs, the verdict says that durability was not verified", { skip }, async (t) => {
   const build = targetFile("silent", `--listen-client-http-urls=unix://${join(inMemory(t), "http")}`);
   const { code, stdout, stderr } = await compare(t, "ts", build);
   assert.equal(code, 0, stderr + stdout);
-  assert.match(stdout, /^PASS .*; durability was not verified$/m);
+  const { headline, outcome } = JSON.parse(stdout);
+  assertShows(headline, durabilityProviso(outcome));
 });

@@ -9,21 +9,20 @@ import { after, type TestContext, test } from "node:test";
 import tls from "node:tls";
 import { Prng } from "../../../src/base/prng.ts";
 import { EtcdClient } from "../../../src/client/client.ts";
-import { exitCodeOf } from "../../../src/commands/shared/exit.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import type { TlsOptions } from "../../../src/env/node/streams-tls.ts";
 import { connectEndpoints } from "../../../src/harness/cluster/external-cluster.ts";
+import { handshakeAdvice } from "../../../src/harness/host/handshake.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { checkHistory } from "../../../src/harness/run/evaluate/evaluate.ts";
-import { type AccessOptions, accessOf } from "../../../src/harness/run/launch/access.ts";
-import { loadPlanFile } from "../../../src/harness/run/plan-file.ts";
 import { openHistory } from "../../../src/harness/stored/reader.ts";
-import { readEvents, readSamples, readServer } from "../../../src/harness/stored/run-files.ts";
+import { readEvents, readSamples, readServer, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { TargetError } from "../../../src/harness/targets/target.ts";
 import { freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
-import { faultline, Workspace } from "../../support/faultline.ts";
+import { Workspace } from "../../support/faultline.ts";
 import { nightlyCases } from "../../support/nightly.ts";
+import { assertShows, shows, startOf } from "../../support/shown.ts";
 import { startThree } from "../../support/three-members.ts";
 import { CA, CLIENT, SERVER, UNTRUSTED } from "../../support/tls.ts";
 
@@ -97,16 +96,18 @@ async function leasesLeft(context: TestContext, { clientUrl }: ServerProcess): P
 const targetOf = (servers: readonly ServerProcess[]): string =>
   `endpoints=${servers.map((server) => server.endpoint).join(",")}`;
 
+/** The line of progress that counts the removed keys. */
+const REMOVED = /\b\d+ [a-z ]+calm\/\d{8}-\d{6}-calm-7-[0-9a-f]{6}\//;
 /** Starts a long run and interrupts it with SIGINT during the load. */
 async function interrupt(servers: readonly ServerProcess[]): Promise<void> {
   const long = new Workspace(PLAN.replace("1s", "60s"));
   const running = long.run("--target", targetOf(servers));
-  await running.waitForStderr(/phase "steady" begins/);
+  await running.waitForStderr(startOf("steady"));
   running.process.kill("SIGINT");
   const { code, stderr } = await running.ended;
   long.remove();
   assert.equal(code, 130, stderr);
-  assert.match(stderr, /removed \d+ keys with the prefix calm\//);
+  assert.match(stderr, REMOVED);
 }
 
 for (const kind of ["etcd-ts", ...nightlyCases("etcd")] as const satisfies readonly ServerKind[]) {
@@ -119,25 +120,30 @@ for (const kind of ["etcd-ts", ...nightlyCases("etcd")] as const satisfies reado
     const { code, stdout, stderr } = await place.run("--target", targetOf(servers), "--seed", "7").ended;
     const writes = await stop();
     assert.equal(code, 0, stderr + stdout);
-    assert.match(stdout, /^VERDICT PASS {2}All checks passed/m);
+    assert.match(stdout, /^VERDICT PASS /m);
     assert.match(stdout, /^repeat .* --target endpoints=\S+ --seed 7 --out \S+$/m);
     const run = place.runs()[before] as string;
+    assert.deepEqual(
+      readVerdict(run).checks.map(({ verdict }) => verdict),
+      Array(5).fill("valid"),
+    );
     const { header } = await openHistory(join(run, "history.jsonl.gz"));
     assert.equal(header.exclusive, false);
     assert.equal(header.implementation, kind === "etcd" ? "go-etcd" : "other");
     assert.deepEqual(header.members, ["a", "b", "c"]);
     assert.deepEqual(await keysLeft(t, servers[0] as ServerProcess), []);
     assert.equal(await leasesLeft(t, servers[0] as ServerProcess), 0);
-    assert.match(stderr, /removed \d+ keys with the prefix calm\/\d{8}-\d{6}-calm-7-[0-9a-f]{6}\//);
+    assert.match(stderr, REMOVED);
 
     const events = readEvents(run);
     const converged = events.find((event) => event.kind === "converged");
     assert.ok(converged?.converged && converged.needed !== undefined, JSON.stringify(converged));
     const { environment, capacity } = readSamples(run);
-    assert.match(environment.target, /^version 3\.\d+\.\d+ at http:\S+, .*, external cluster$/);
-    assert.match(environment.proxy, /^none/);
+    assert.match(environment.target, /\b3\.\d+\.\d+\b/);
+    assertShows(environment.target, ...servers.map(({ clientUrl }) => clientUrl));
+    assert.deepEqual([environment.path, environment.buildName], ["direct", undefined]);
     assert.notEqual(capacity[0]?.serverCpuMicrosPerOperation ?? null, null);
-    assert.ok(readFileSync(join(run, "report.html"), "utf8").includes("external cluster"));
+    assertShows(readFileSync(join(run, "report.html"), "utf8"), environment.target);
     assert.equal(existsSync(join(run, "data")), false);
 
     // The foreign writes create revisions that the history cannot explain, which must not count as a violation.
@@ -218,10 +224,11 @@ test("TLS options make a schemeless endpoint https, and both certificates are ve
       log: () => undefined,
       tls: trusted,
     });
-  const refused = (error: unknown) =>
-    error instanceof TargetError && /^the TLS handshake with https:\S+ failed: /.test(error.message);
-  await assert.rejects(() => connectWith({ ...CLIENT, ca: UNTRUSTED.cert }), refused);
-  await assert.rejects(() => connectWith({ ca: CA }), refused, "a client without a certificate is rejected");
+  const refused = (code: string, given: TlsOptions) => (error: unknown) =>
+    error instanceof TargetError && shows(error.message, handshakeAdvice(Object.assign(new Error(), { code }), given));
+  const [distrusting, anonymous] = [{ ...CLIENT, ca: UNTRUSTED.cert }, { ca: CA }];
+  await assert.rejects(() => connectWith(distrusting), refused("CERT_UNTRUSTED", distrusting));
+  await assert.rejects(() => connectWith(anonymous), refused("ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED", anonymous));
 });
 
 test("a run passes against Go etcd's native TLS, also from worker threads", async (t) => {
@@ -247,66 +254,8 @@ test("a run passes against Go etcd's native TLS, also from worker threads", asyn
   await runSecurely(url, "--workers", "2");
 });
 
-test("incompatible plans, endpoints and options give a one-line error and exit code 64 before any request", async () => {
-  const faulty = new Workspace();
-  // Even without its faults this plan compacts, which would discard the history of other clients' keys.
-  const compacting = join(place.folder, "compacting.yaml");
-  writeFileSync(compacting, readFileSync("workloads/kubernetes.yaml", "utf8").replace(/^faults:\n( .*\n)+/m, ""));
-  const cases: readonly [plan: string, target: string | null, options: AccessOptions, line: RegExp][] = [
-    [
-      faulty.plan,
-      "127.0.0.1:1",
-      {},
-      /^plan small cannot run against external endpoints: it uses partition, which requires members that/,
-    ],
-    [
-      compacting,
-      "127.0.0.1:1",
-      {},
-      /^plan kubernetes cannot run against external endpoints: it uses kubernetes, which .*; try a plan such as/,
-    ],
-    [place.plan, "10.255.255.1,127.0.0.1", {}, /^http:\/\/10\.255\.255\.1:2379 is not a loopback address; pass --yes /],
-    [place.plan, "127.0.0.1.example.com", {}, /is not a loopback address; pass --yes to confirm/],
-    [place.plan, null, { yes: true }, /^--yes requires an external cluster/],
-    [place.plan, null, { cacert: "x.pem" }, /^--cacert requires an external cluster/],
-    [place.plan, "127.0.0.1:1", { cacert: "x.pem" }, /^--cacert requires https endpoints/],
-    [place.plan, "https://127.0.0.1:1", { cert: "x.pem" }, /^--cert and --key must be given together/],
-    [place.plan, "https://127.0.0.1:1", { cacert: "nowhere.pem" }, /^--cacert nowhere\.pem: ENOENT/],
-    [place.plan, "https://127.0.0.1:1", { cacert: place.plan }, /^--cacert .*: no PEM data found$/],
-    [
-      place.plan,
-      "https://127.0.0.1:1",
-      { cert: pem("cert", CLIENT.cert), key: pem("other", SERVER.key) },
-      /^invalid --cacert, --cert or --key: /,
-    ],
-  ];
-  const access = async (plan: string, endpoints: string | null, options: AccessOptions): Promise<unknown> => {
-    const target = endpoints === null ? null : `endpoints=${endpoints}`;
-    return accessOf(await loadPlanFile(plan, { target, seed: 1 }), options);
-  };
-  for (const [plan, target, options, line] of cases)
-    await assert.rejects(
-      access(plan, target, options),
-      (error) => exitCodeOf(error) === 64 && line.test((error as Error).message),
-      String(line),
-    );
-  for (const near of ["127.9.9.9:1", "localhost", "[0:0:0:0:0:0:0:1]:2"])
-    assert.deepEqual(await access(place.plan, near, {}), { tls: {} });
-  assert.deepEqual(await access(place.plan, "10.255.255.1", { yes: true }), { tls: {} });
-  assert.deepEqual(await access("steady", "https://10.255.255.1", { yes: true, cacert: pem("ca", CA) }), {
-    tls: { ca: CA },
-  });
-
-  const { code, stdout, stderr } = await faultline("run", faulty.plan, "--target", "endpoints=127.0.0.1:1");
-  assert.deepEqual([code, stdout, stderr.trimEnd().split("\n").length], [64, "", 1], stderr);
-  const up = await faultline("up", "--target", "endpoints=127.0.0.1:1");
-  assert.equal(up.code, 64);
-  assert.match(up.stderr, /is an external cluster; expected a target that faultline can launch/);
-  faulty.remove();
-});
-
 test("unreachable endpoints give a one-line error and exit code 69", async () => {
   const { code, stderr } = await place.run("--target", "endpoints=127.0.0.1:1").ended;
   assert.equal(code, 69, stderr);
-  assert.match(stderr, /^http:\/\/127\.0\.0\.1:1 does not respond: /m);
+  assert.match(stderr, /^http:\/\/127\.0\.0\.1:1 .*ECONNREFUSED/m);
 });

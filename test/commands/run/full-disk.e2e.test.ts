@@ -5,8 +5,10 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { after, type TestContext, test } from "node:test";
+import { toWriteError } from "../../../src/harness/run/write-error.ts";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import { FAULTLINE, Workspace } from "../../support/faultline.ts";
+import { ANY, patternOf, reasonsOf } from "../../support/shown.ts";
 
 // Forty watchers receive each put, which produces a large history quickly.
 const place = new Workspace(`
@@ -39,20 +41,23 @@ async function runWithin(context: TestContext, kilobytes: number, command = ["ru
   return { stdout, stderr };
 }
 
+const FULL = Object.assign(new Error(`EFBIG${ANY}`), { syscall: "write" });
 test("if the disk fills up during the load, the run continues and reports its verdict", async (t) => {
   // Leave room for the files that are written before the history.
   const { stderr } = await runWithin(t, 110);
-  assert.match(stderr, /cannot write the history \(EFBIG.*\); the run continues and will be checked from memory/);
-  assert.match(stderr, /cannot write to \S+: EFBIG.*; verdict: PASS, All checks passed: linearizable/);
+  const passed = { outcome: { status: "PASS", reasons: [] }, headline: `${ANY}linearizable` };
+  const error = patternOf(toWriteError(FULL, ANY, passed).message).exec(stderr) ?? assert.fail(stderr);
+  assert.match(stderr.slice(0, error.index), /EFBIG/, "the progress tells of the lost history when it happens");
 });
 
 test("if the disk is full from the start, the run fails with a one-line error", async (t) => {
-  assert.match((await runWithin(t, 8)).stderr, /cannot write to \S+: EFBIG.*; there is no verdict\n$/);
+  const { stderr } = await runWithin(t, 8);
+  assert.match(stderr.trimEnd().split("\n").at(-1), patternOf(toWriteError(FULL, ANY, null).message));
 });
 
 const failing = join(place.folder, "failing.yaml");
 writeFileSync(failing, `${readFileSync(place.plan, "utf8")}thresholds: ["member.run.memory < 1MiB"]\n`);
-const kindsIn = (stdout: string): string[] => JSON.parse(stdout).outcome.reasons.map(({ kind }) => kind);
+const kindsIn = (stdout: string): readonly string[] => reasonsOf(JSON.parse(stdout).outcome);
 
 test("a missed threshold stays a FAIL if its run cannot be saved", async (t) => {
   const { stdout } = await runWithin(t, 110, ["run", failing, "--json"], 1);
@@ -69,7 +74,7 @@ test("a suite keeps that FAIL, and ends so that it can be resumed", async (t) =>
   const suite = join(place.folder, "suite.yaml");
   writeFileSync(suite, "name: full\nbudget: 5m\nmustFail: null\nplans: [failing.yaml, small.yaml]\n");
   const { stdout } = await runWithin(t, 110, ["suite", suite, "--json"], 1);
-  assert.equal(kindsIn(stdout)[0], "threshold");
-  assert.match(stdout, /the suite could not continue/);
+  assert.deepEqual(kindsIn(stdout), ["threshold", "environment", "no-result"]);
+  assert.equal(JSON.parse(stdout).runs[1].outcome, "skipped");
   assert.equal(existsSync(join(place.reports, "history.jsonl")), false);
 });

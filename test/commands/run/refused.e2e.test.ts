@@ -3,8 +3,12 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { LINEARIZABLE } from "../../../src/harness/checks/linearizable.ts";
+import { DOUBTS } from "../../../src/harness/model/doubts.ts";
+import { readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import { Workspace } from "../../support/faultline.ts";
+import { assertShows } from "../../support/shown.ts";
 
 const place = new Workspace(`
 name: refused
@@ -25,16 +29,18 @@ test("puts that are too large are inconclusive, with the reason in the head of t
   const { code, stdout } = await place.run("--target", `endpoints=127.0.0.1:${clientPort}`, "--verbose").ended;
   assert.equal(code, 3, stdout);
   const [head = "", title = ""] = /^(VERDICT [^\n]*).*/ms.exec(stdout) ?? [];
-  assert.match(
-    title,
-    /^VERDICT INCONCLUSIVE {2}Requests exceeded the store's max-request-bytes, .* 100 % of put requests failed .*request is too large/,
+  const { outcome, silentPhases, checks } = readVerdict(place.runs()[0]);
+  const { summary } = outcome.reasons.find(({ cause }) => cause === "request-limit") ?? assert.fail(stdout);
+
+  assertShows(summary, "max-request-bytes", "100 %", "request is too large");
+  assertShows(title, "INCONCLUSIVE", summary);
+  assert.deepEqual(
+    silentPhases.map(({ phase, answered }) => [phase, answered]),
+    [["only", 0]],
   );
-  assert.match(
-    head,
-    /^ {2}WARNING {2}None of \d+ requests succeeded in phase "only"; most frequent error: .*request is too large$/m,
-  );
-  assert.match(stdout, /^ {2}INCONCLUSIVE {2}linearizable: No linearizable operation of the load succeeded/m);
-  assert.match(stdout, /^next +Raise the limit that the summary names/m);
+  assert.match(head, /^ {2}WARNING .*"only".*request is too large/m);
+  assert.deepEqual([checks[0].verdict, checks[0].cause], ["unknown", "nothing-to-check"]);
+  assertShows(stdout, LINEARIZABLE.whenEmpty, DOUBTS["request-limit"].advice);
   const page = readFileSync(join(place.runs()[0] as string, "report.html"), "utf8");
   assert.ok(page.includes("request is too large"));
   assert.ok(page.indexOf("request is too large") < page.indexOf('class="tiles"'));

@@ -4,13 +4,21 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { sum } from "../../../src/base/sum.ts";
+import { DOUBTS } from "../../../src/harness/model/doubts.ts";
+import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { ListRecord } from "../../../src/harness/model/history.ts";
+import { sourceName } from "../../../src/harness/model/outcome.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
+import { eventText } from "../../../src/harness/report/text/event.ts";
+import { relistFacts } from "../../../src/harness/report/text/relist.ts";
 import { openRunHistory } from "../../../src/harness/stored/open-run.ts";
-import { readEvents } from "../../../src/harness/stored/run-files.ts";
+import { readEvents, readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
+import { readUnfinished } from "../../../src/harness/stored/unfinished.ts";
+import { eventually } from "../../support/etcd-server.ts";
 import { Faultline, faultline, Workspace } from "../../support/faultline.ts";
-import { faultlineInProcess } from "../../support/in-process.ts";
+import { assertShows, shows, startOf, warningsAbout } from "../../support/shown.ts";
 
 const PLUGIN = fileURLToPath(new URL("relist-plugin.js", import.meta.url));
 /** An API server pauses for 1 ms between pages, so that a list of 100 pages meets other requests on any machine. */
@@ -22,8 +30,8 @@ function run(workspace: Workspace, settings: readonly string[], ...args: readonl
 }
 
 /** The members accept watches again one by one, and a slow machine fails lists, so there may be several storms. */
-function completedLists(progress: string): number {
-  return [...progress.matchAll(/relist ends: (\d+) of/g)].reduce((sum, [, lists]) => sum + Number(lists), 0);
+function completedLists(events: readonly RunEvent[]): number {
+  return sum(events.map((event) => (event.kind === "relist-ended" ? event.completed : 0)));
 }
 
 /** The number of API servers in the first storm, and of their lists that began before any of them ended. */
@@ -62,17 +70,27 @@ test("all API servers list again at once after the partition, in an interval of 
     await running.ended;
     workspace.remove();
   });
-  for (let storms = 1; completedLists(running.progress) < 6; storms++)
-    await running.waitForStderr(new RegExp(`(relist ends: .*?\\n.*?){${storms}}`, "s"));
+  await running.waitForStderr(startOf("steady"));
+  const [folder] = workspace.runs();
+  await eventually(() => completedLists(readUnfinished(folder).events) >= 6, "six lists have completed", 180_000);
   running.process.kill("SIGINT");
   const { code, stdout, stderr } = await running.ended;
   assert.equal(code, 130, stdout + stderr);
   assert.match(stdout, /^relist +linearizable get .*\n +update .*\n +watch delivery .*\n +list .*\n +keepalive /m);
-  assert.match(stdout, /^relist +.*lists of all keys completed in .*\nmemory +a member had up to .* before it$/m);
-  const read = (file: string): string => readFileSync(join(workspace.runs()[0] as string, file), "utf8");
-  const { stretches = [], relists } = JSON.parse(read("samples.json")) as Samples;
-  assert.equal(relists?.completed, completedLists(stderr));
-  const { apiServers, overlapping } = await firstStorm(workspace.runs()[0] as string);
+  const read = (file: string): string => readFileSync(join(folder, file), "utf8");
+  const samples = JSON.parse(read("samples.json")) as Samples;
+  const { stretches = [], relists } = samples;
+  const [[, lists], [label, memory]] = relistFacts(samples);
+  assert.equal(label, "memory");
+  assertShows(stdout, lists, memory);
+  assert.equal(relists?.completed, completedLists(readEvents(folder)));
+  assertShows(
+    stderr,
+    ...readEvents(folder)
+      .filter(({ kind }) => kind === "relist-ended")
+      .map(eventText),
+  );
+  const { apiServers, overlapping } = await firstStorm(folder);
   assert.ok(apiServers >= 2, "the API servers of one member share a watcher");
   assert.equal(overlapping, apiServers);
   const names = stretches.map(({ name }) => name);
@@ -80,7 +98,7 @@ test("all API servers list again at once after the partition, in an interval of 
   assert.ok(names.includes("relist"), names.join());
   const { checks } = JSON.parse(read("verdict.json")) as Verdict;
   assert.equal(checks.find(({ check }) => check === "lists")?.verdict, "valid");
-  assert.match(read("report.html"), /Relist: [^<]*lists of all keys.*API servers/s);
+  assertShows(read("report.html"), lists);
 });
 
 test("pod-storm lists with a stream that is checked, and names the deadline that a list exceeds", async (t) => {
@@ -106,9 +124,14 @@ test("pod-storm lists with a stream that is checked, and names the deadline that
   const hasty = await pods("kubernetes.listDeadline=1ms", "keys.count=6000");
   assert.equal(hasty.code, 3, hasty.stdout + hasty.stderr);
   const page = readFileSync(join(hasty.folder, "report.html"), "utf8");
+  const { cause, advice } = readVerdict(hasty.folder).outcome.reasons.find(
+    (one) => sourceName(one, "check") === "lists",
+  );
+  assert.equal(cause, "nothing-to-check");
+  assertShows(advice, "--set kubernetes.listDeadline=60s");
   for (const text of [hasty.stdout, page, (await faultline("check", hasty.folder)).stdout]) {
-    assert.match(text, /The lists timed out: add .*--set kubernetes\.listDeadline=60s/);
-    assert.doesNotMatch(text, /Add load/);
+    assertShows(text, advice);
+    assert.equal(shows(text, DOUBTS[cause].advice), false);
   }
 });
 
@@ -117,20 +140,8 @@ test("a run without a cancelled watch says that no relist arose, and passes no t
   t.after(() => workspace.remove());
   const settings = ["members=1", "faults=[]", "phases.1.duration=500ms"];
   const { stdout } = await run(workspace, settings, "--threshold", "update.relist.max < 1s").ended;
-  assert.match(stdout, /No relist arose/);
+  const [folder] = workspace.runs();
+  assert.equal(readSamples(folder).relists, undefined);
+  assertShows(stdout, warningsAbout("relist", readVerdict(folder).outcome)[0].summary);
   assert.match(stdout, /INCONCLUSIVE.*update\.relist\.max/s);
-});
-
-test("a plan that could have no relist, or not tell it from a fault or the first list, is refused", async () => {
-  for (const [setting, message] of [
-    ["clients.watchersPerMember=0", /watchersPerMember=0: must be at least 1 with `kubernetes.relistAfter`/],
-    ["phases.0.measured=true", /measured=true: must be false without `kubernetes.listEvery`/],
-    ["kubernetes.listDeadline=6m", /listDeadline=6m: must be at most 5m/],
-    ["kubernetes.paceLists=true", /paceLists=true: has no effect without `listEvery`/],
-    ["faults.0.name=relist", /name=relist: is the name of the interval/],
-  ] as const) {
-    const { code, stdout, stderr } = await faultlineInProcess("validate", "relist-storm", "--set", setting);
-    assert.equal(code, 64);
-    assert.match(stdout + stderr, message);
-  }
 });

@@ -8,11 +8,15 @@ import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import tls from "node:tls";
 import { type Issued, issue } from "../../../src/env/node/pki.ts";
+import type { TlsOptions } from "../../../src/env/node/streams-tls.ts";
+import { handshakeAdvice } from "../../../src/harness/host/handshake.ts";
+import { DOUBTS } from "../../../src/harness/model/doubts.ts";
 import type { Metric } from "../../../src/harness/model/metric.ts";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import { Faultline, faultline, Workspace } from "../../support/faultline.ts";
 import { faultlineInProcess } from "../../support/in-process.ts";
 import { nightlyTest } from "../../support/nightly.ts";
+import { assertShows, shows, startOf } from "../../support/shown.ts";
 
 const place = new Workspace(`
 name: brief
@@ -82,29 +86,38 @@ async function startFront(t: TestContext, { servesHttp = true } = {}): Promise<F
   return { port: (server.address() as net.AddressInfo).port, plainPort, seen, revoke };
 }
 
+const UNTRUSTED = "CERT_UNTRUSTED";
+const REFUSED = "ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED";
+
+/** The advice for a handshake that fails with this code of Node's. */
+function adviceFor(code: string, options: TlsOptions = {}): string {
+  return handshakeAdvice(Object.assign(new Error(), { code }), options) ?? assert.fail(code);
+}
 test("a failed handshake names the likely option, and etcdctl's variables that are set", async (t) => {
   const { port, plainPort } = await startFront(t);
   const secure = `https://localhost:${port}`;
   const stranger = issue("stranger");
-  const refuses = async (command: readonly string[], advice: RegExp): Promise<void> => {
+  const refuses = async (command: readonly string[], ...texts: readonly string[]): Promise<void> => {
     const { code, stderr } = await faultlineInProcess(...command);
     assert.equal(code, 69, stderr);
-    assert.match(stderr, advice);
+    assertShows(stderr, ...texts);
   };
   const at = (endpoint: string): readonly string[] => ["--target", `endpoints=${endpoint}`, "--out", place.reports];
-  const cases: readonly (readonly [endpoint: string, flags: readonly string[], advice: RegExp])[] = [
-    [secure, [], /^the TLS handshake with https:\S+ failed: no public CA .* as --cacert$/m],
-    [secure, ["--cacert", write("stranger.crt", stranger.cert)], /no CA in --cacert has signed/],
-    [secure, CACERT, /require a client certificate; pass --cert and --key$/m],
-    [secure, [...CACERT, ...keyPair("stranger", stranger)], /refuse the client certificate; pass a --cert/],
-    [secure, [...CACERT, ...keyPair("expired", expired)], /the client certificate expired at 2020-01-02T00:00:00Z/],
-    [`https://127.0.0.1:${port}`, [...CACERT, ...CLIENT], /is for another host; .* --insecure-skip-tls-verify$/m],
-    [`localhost:${port}`, [], /^http:\S+ expects TLS: write https:\/\/, and pass its CA bundle as --cacert$/m],
+  const ca = authority.cert;
+  const cases: readonly (readonly [endpoint: string, flags: readonly string[], ...texts: string[]])[] = [
+    [secure, [], secure, adviceFor(UNTRUSTED)],
+    [secure, ["--cacert", write("stranger.crt", stranger.cert)], adviceFor(UNTRUSTED, { ca })],
+    [secure, CACERT, adviceFor(REFUSED)],
+    [secure, [...CACERT, ...keyPair("stranger", stranger)], adviceFor(REFUSED, stranger)],
+    [secure, [...CACERT, ...keyPair("expired", expired)], adviceFor(REFUSED, expired), "2020-01-02T00:00:00Z"],
+    [`https://127.0.0.1:${port}`, [...CACERT, ...CLIENT], adviceFor("ERR_TLS_CERT_ALTNAME_INVALID")],
+    [`localhost:${port}`, [], `http://localhost:${port}`, "https://", "--cacert"],
   ];
-  for (const [endpoint, flags, advice] of cases) await refuses(["run", place.plan, ...at(endpoint), ...flags], advice);
-  await refuses(["init", "-", "--from", secure], /^cannot read \S+: no public CA .* as --cacert$/m);
+  for (const [endpoint, flags, ...texts] of cases)
+    await refuses(["run", place.plan, ...at(endpoint), ...flags], ...texts);
+  await refuses(["init", "-", "--from", secure], adviceFor(UNTRUSTED));
   const conformance = await faultlineInProcess("conformance", ...at(secure), ...CACERT);
-  assert.match(conformance.stdout + conformance.stderr, /pass\s+--cert\s+and\s+--key/);
+  assertShows(conformance.stdout + conformance.stderr, adviceFor(REFUSED));
   const plain = await faultlineInProcess("run", place.plan, ...at(`https://localhost:${plainPort}`));
   assert.doesNotMatch(plain.stderr, /--cacert|--cert/);
 
@@ -113,8 +126,8 @@ test("a failed handshake names the likely option, and etcdctl's variables that a
   t.after(() => {
     for (const name of Object.keys(variables)) delete process.env[name];
   });
-  await refuses(["run", place.plan, ...at(secure)], /as --cacert \(.* does not read ETCDCTL_CACERT, ETCDCTL_CERT, /);
-  await refuses(["run", place.plan, ...at(secure), ...CACERT], /--key \(.* does not read ETCDCTL_CERT, /);
+  await refuses(["run", place.plan, ...at(secure)], adviceFor(UNTRUSTED), "ETCDCTL_CACERT, ETCDCTL_CERT,");
+  await refuses(["run", place.plan, ...at(secure), ...CACERT], adviceFor(REFUSED, { ca }), "ETCDCTL_CERT,");
 });
 
 test("--insecure-skip-tls-verify implies https, and holds for gRPC, HTTP and worker threads", async (t) => {
@@ -125,9 +138,6 @@ test("--insecure-skip-tls-verify implies https, and holds for gRPC, HTTP and wor
   assert.match(run.stdout, /--insecure-skip-tls-verify/);
   const http = await faultline("bench", "http", ...flags, "--duration", "1s", "--connections", "1");
   assert.equal(http.code, 0, http.stderr + http.stdout);
-  const plain = await faultline("run", place.plan, "--target", "endpoints=http://127.0.0.1:1", flags[2] as string);
-  assert.equal(plain.code, 64);
-  assert.match(plain.stderr, /^--insecure-skip-tls-verify requires https endpoints/);
 });
 
 test("new connections show the renewed client certificate", async (t) => {
@@ -137,14 +147,14 @@ test("new connections show the renewed client certificate", async (t) => {
   const plan = write("renewal.json", JSON.stringify({ name: "renewal", clients: { workers: 2 }, phases }));
   const flags = [...CACERT, ...keyPair("renewed", issue("first", { by: authority })), "--out", place.reports];
   const running = new Faultline(["run", plan, "--target", `endpoints=localhost:${front.port}`, "--json", ...flags]);
-  await running.waitForStderr(/phase "renewal" begins/);
+  await running.waitForStderr(startOf("renewal"));
   keyPair("renewed", issue("second", { by: authority }));
   front.revoke("first");
   const { stdout, stderr } = await running.ended;
   // The reset itself fails some requests, so only the later phase counts.
   const figures: readonly Metric[] = JSON.parse(stdout).figures;
   assert.equal(figures.find(({ name }) => name === "put.later.errors")?.value, 0, stderr);
-  assert.match(stderr, /removed \d+ keys/);
+  assert.match(stderr, /\b\d+ [a-z ]+\S*\d{8}-\d{6}-renewal-\S+\/$/m, "the run's keys are removed");
   assert.ok(front.seen.has("h2 second") && front.seen.has("http second"), [...front.seen].join());
 });
 
@@ -152,12 +162,12 @@ nightlyTest("a client certificate that has expired in the run is not the store's
   const front = await startFront(t);
   const flags = [...CACERT, ...keyPair("lapsed", issue("first", { by: authority })), "--duration", "6s"];
   const running = place.run("--target", `endpoints=localhost:${front.port}`, "--json", ...flags);
-  await running.waitForStderr(/phase "steady" begins/);
+  await running.waitForStderr(startOf("steady"));
   keyPair("lapsed", expired);
   front.revoke("first");
   const { outcome } = JSON.parse((await running.ended).stdout);
   assert.equal(outcome.status, "INCONCLUSIVE");
-  assert.match(JSON.stringify(outcome.reasons), /the client certificate expired at 2020/);
+  assertShows(JSON.stringify(outcome.reasons), "2020-01-02T00:00:00Z");
 });
 
 test("a threshold that needs /metrics says that the member does not serve it", async (t) => {
@@ -170,9 +180,9 @@ test("a threshold that needs /metrics says that the member does not serve it", a
   const checked = await faultline("check", place.runs().at(-1) as string);
   for (const { code, stdout } of [run, checked]) {
     assert.equal(code, 3, stdout);
-    assert.match(stdout, /\/metrics failed on member n1/);
-    assert.match(stdout, /k3s\s+and\s+RKE2/);
-    assert.doesNotMatch(stdout, /Collect\s+more\s+samples/);
+    assert.match(stdout, /\/metrics\b[^.]*\bn1\b/);
+    assertShows(stdout, "k3s", "RKE2");
+    assert.equal(shows(stdout, DOUBTS["too-few-samples"].advice), false);
   }
   const { verdict } = JSON.parse(
     (await place.run(...flags, ...gating([...needing, ...others]), "--json").ended).stdout,

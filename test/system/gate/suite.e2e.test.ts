@@ -6,14 +6,17 @@ import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
+import { cpuLimitText } from "../../../src/harness/model/cores.ts";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
+import { metricPhrase } from "../../../src/harness/report/text/metric-change.ts";
 import { readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../../src/harness/stored/suite-history.ts";
 import { PUTS, startWithOutputs } from "../../commands/run/with-outputs.ts";
 import { fakeQuotaOption } from "../../support/fake-quota.ts";
-import { type CommandResult, Faultline, faultline, Workspace } from "../../support/faultline.ts";
+import { Faultline, faultline, Workspace } from "../../support/faultline.ts";
 import { nightlyTest } from "../../support/nightly.ts";
 import { temporaryFolder } from "../../support/resources.ts";
+import { ANY, assertShows, lineOf, reasonsOf } from "../../support/shown.ts";
 
 const root = temporaryFolder();
 
@@ -60,9 +63,13 @@ checks: [watch]
   return { plan: join(folder, "plan.yaml"), reports, suite: ["suite", join(folder, "suite.yaml"), "--out", reports] };
 }
 
-function assertEnded({ code, stdout, stderr }: CommandResult, exitCode: number, firstLine: RegExp): void {
-  assert.match(/^(?:PASS|FAIL|INCONCLUSIVE) .*/m.exec(stdout)?.[0] ?? "", firstLine, stdout + stderr);
+/** Runs `suite` or `merge`, and asserts its exit code and why it did not pass. Returns that reason. */
+async function assertEnds(args: readonly string[], exitCode: number, reason?: string) {
+  const { code, stdout, stderr } = await faultline(...args, "--json");
   assert.equal(code, exitCode, stdout + stderr);
+  const { outcome, headline } = JSON.parse(stdout);
+  assert.equal(reasonsOf(outcome)[0], reason, stdout);
+  return { ...outcome.reasons[0], headline, stderr };
 }
 
 function writeHistory(reports: string, suiteRuns: readonly SuiteRun[]): void {
@@ -84,70 +91,77 @@ describe("on a quiet host", { concurrency: 4 }, () => {
   let hangingRun: ReturnType<typeof startWithOutputs>;
   before(async () => {
     hangingRun = startWithOutputs(hanging, "mutant:hanging-puts");
-    await hangingRun.command.waitForStderr(/converged/);
+    await hangingRun.command.waitForStderr(lineOf({ kind: "converged", converged: true, revisions: { n1: ANY } }));
   });
   after(() => hangingRun.command.ended.then(() => hanging.remove()));
 
   test("a store that lets 95 % of puts time out meets no latency threshold", async () => {
     const { code, stdout, folder } = await hangingRun.result();
     assert.equal(code, 1, stdout);
-    assert.match(stdout, /^VERDICT FAIL {2}Liveness failure: 9\d(\.\d)? % of put requests failed .*deadline/m);
+    const {
+      headline,
+      outcome,
+      thresholds: [threshold],
+    } = readVerdict(folder);
+    assert.equal(reasonsOf(outcome)[0], "liveness");
+
+    assert.match(headline, /9\d(\.\d)? %.*\bput\b.*deadline/);
+    assertShows(/^VERDICT FAIL .*/m.exec(stdout)[0], headline);
     // One stall of the host can cover this short load, and leave no median outside it. A median of null is a timeout.
     const puts = readSamples(folder).stretches?.[0]?.classes.find((summary) => summary.class === "put");
     const outsideStalls = puts?.latency.outsideStalls;
     if (outsideStalls === undefined || outsideStalls.latenciesNs["p50"] === null) {
-      assert.match(stdout, /^ {2}FAIL +Threshold missed: put\.steady\.p50 < 1s/m);
+      assert.equal(threshold.verdict, "missed", stdout);
+      assert.match(stdout, /^ {2}FAIL .*put\.steady\.p50 < 1s/m);
     } else {
-      const [threshold] = readVerdict(folder).thresholds ?? [];
       assert.deepEqual([threshold?.verdict, threshold?.onlyInStalls], ["inconclusive", true], stdout);
     }
   });
 
   test("a store that hangs fails the suite, and is not run again", async () => {
     const { suite, reports } = writeSuite("mutant:hang", ONCE, { duration: "4s", deadline: "1s" });
-    assertEnded(await faultline(...suite), 1, /^FAIL .*plan\.yaml on mutant:hang: Liveness failure/);
+    assertShows((await assertEnds(suite, 1, "liveness")).headline, "plan.yaml", "mutant:hang");
     assert.equal(readSuiteHistory(reports).suiteRuns[0]?.runs[0]?.times, undefined);
   });
 
   nightlyTest("a threshold that only a search has is evaluated", async () => {
     const { suite } = writeSuite("ts", `${SEARCH}thresholds: [put.steady.errors < 0%]\n`);
-    assertEnded(
-      await faultline(...suite, "--budget", "30s"),
-      1,
-      /^FAIL .*put\.steady\.errors < 0%: missed in \d of \d runs/,
-    );
+    assertShows((await assertEnds([...suite, "--budget", "30s"], 1, "threshold")).headline, "put.steady.errors < 0%");
   });
 
   nightlyTest("a search whose runs are inconclusive is inconclusive", async () => {
     const { suite } = writeSuite("ts", `${SEARCH}thresholds: [put.steady.p99.9 < 30s]\n`);
-    assertEnded(await faultline(...suite), 3, /^INCONCLUSIVE .*search runs were inconclusive: .*too few samples/);
+    assertShows((await assertEnds(suite, 3, "too-few-samples")).headline, "put.steady.p99.9");
   });
 
   test("a merge of one shard alone, or of last week's results, is inconclusive", async () => {
     const { suite, reports } = writeSuite("ts", SEARCH);
-    assertEnded(await faultline(...suite, "--shard", "2/3"), 0, /^PASS /);
+    await assertEnds([...suite, "--shard", "2/3"], 0);
     const merge = ["merge", reports, "--out", `${reports}-merged`];
-    assertEnded(await faultline(...merge), 3, /^INCONCLUSIVE .*No result for shard 1\/3/);
+    assertShows((await assertEnds(merge, 3, "no-result")).headline, "1/3");
     const [suiteRun] = readSuiteHistory(reports).suiteRuns as [SuiteRun];
-    writeHistory(reports, [{ ...daysEarlier(suiteRun, 7), shard: { index: 1, of: 1 } }]);
-    assertEnded(await faultline(...merge), 3, /^INCONCLUSIVE .*shard 1\/1 in .* is stale: it ended at/);
+    const stale = daysEarlier(suiteRun, 7);
+    writeHistory(reports, [{ ...stale, shard: { index: 1, of: 1 } }]);
+    assertShows((await assertEnds(merge, 3, "not-comparable")).headline, "1/1", stale.endedAt, "--max-age");
   });
 
   nightlyTest("an unrelated known watch bug does not excuse dropped events", async () => {
     const known = "known: [{ target: mutant:watch-loss, plan: plan.yaml, check: watch, issue: 15220 }]\n";
     const { suite } = writeSuite("mutant:watch-loss", ONCE + known);
-    assertEnded(await faultline(...suite), 2, /^FAIL .*\(watch: Reliable\), which is not listed as known/);
+    const { failures, headline } = await assertEnds(suite, 2, "violation");
+    assert.ok(failures.some(({ check, rule }) => check === "watch" && rule === "Reliable"));
+    assertShows(headline, "watch: Reliable");
   });
 
   nightlyTest("a known failure does not excuse a missed threshold", async () => {
     const known = "known: [{ target: mutant:watch-loss, plan: plan.yaml, check: watch, rule: Reliable }]\n";
     const { suite } = writeSuite("mutant:watch-loss", `${ONCE}${known}thresholds: [put.steady.errors < 0%]\n`);
-    assertEnded(await faultline(...suite), 1, /^FAIL .*put\.steady\.errors < 0%: missed in 3 of 3 runs/);
+    assert.match((await assertEnds(suite, 1, "threshold")).headline, /put\.steady\.errors < 0%\D+3\D+3\b/);
   });
 
   test("a metric that is five times worse fails each suite run from the third on", async () => {
     const { suite, reports } = writeSuite("mutant:slower", `${ONCE}metrics: [request.steady.cpu]\nregressions: fail\n`);
-    assertEnded(await faultline(...suite, "--label", "slow"), 0, /^PASS /);
+    await assertEnds([...suite, "--label", "slow"], 0);
     // Build a history from this one measured run: a week of suite runs with a fifth of its CPU time per request, then
     // two as slow as it.
     const [measured] = readSuiteHistory(reports).suiteRuns as [SuiteRun];
@@ -158,14 +172,14 @@ describe("on a quiet host", { concurrency: 4 }, () => {
     }));
     const week = [8, 7, 6, 5, 4, 3, 2].map((days) => daysEarlier({ ...slow, runs, label: "fast" }, days));
     writeHistory(reports, [...week, daysEarlier(slow, 1), slow]);
-    const cause =
-      /^FAIL .*has regressed: CPU per request in steady rose .* \([\d.]+ times\) .* between .*\[fast\] and .*\[slow\]/;
     const markdown = join(reports, "summary.md");
-    const third = await faultline(...suite, "--github", "--markdown", markdown);
-    assertEnded(third, 1, cause);
-    assert.match(third.stderr, /^::error .*has regressed: CPU per request/m);
-    assert.match(readFileSync(markdown, "utf8"), /^### ❌ FAIL: .* has regressed: CPU per request/);
-    assertEnded(await faultline(...suite), 1, cause);
+    const third = await assertEnds([...suite, "--github", "--markdown", markdown], 1, "regression");
+    assertShows(/^::error .*/m.exec(third.stderr)[0], metricPhrase("request.steady.cpu"));
+    assertShows(/^### ❌ FAIL: .*/.exec(readFileSync(markdown, "utf8"))[0], metricPhrase("request.steady.cpu"));
+    for (const { headline } of [third, await assertEnds(suite, 1, "regression")]) {
+      assertShows(headline, metricPhrase("request.steady.cpu"));
+      assert.match(headline, /\[fast\].*\[slow\]/);
+    }
   });
 
   test("a throughput that is missed while a CPU quota throttles the run is inconclusive, and names the quota", async (t) => {
@@ -174,7 +188,7 @@ describe("on a quiet host", { concurrency: 4 }, () => {
     const args = ["run", workspace.plan, "--seed", "1", "--out", workspace.reports];
     const { code, stdout } = await new Faultline(args, [fakeQuotaOption(1)]).ended;
     assert.equal(code, 3, stdout);
-    assert.match(stdout, /Caveat: .*the run reached the host's CPU limit of 1 core/);
+    assertShows(stdout, cpuLimitText(1));
     const [threshold] = readVerdict(workspace.runs()[0] as string).thresholds ?? [];
     assert.deepEqual([threshold?.verdict, threshold?.cpuLimit], ["inconclusive", 1], stdout);
   });
@@ -183,7 +197,7 @@ describe("on a quiet host", { concurrency: 4 }, () => {
     // Many watchers widen the window between the election and the first phase.
     const { plan, reports } = writeSuite("ts", ONCE, { watchers: 60 });
     const run = new Faultline(["run", plan, "--out", reports]);
-    await run.waitForStderr(/leads term/);
+    await run.waitForStderr(lineOf({ kind: "leader", member: "n1", term: ANY }));
     run.process.kill("SIGINT");
     const { code, stderr } = await run.ended;
     assert.equal(code, 130, stderr);
