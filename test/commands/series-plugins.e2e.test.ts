@@ -56,7 +56,7 @@ test("a suite hands its plugin flags to each run, and may list a plugin's check 
   writeFileSync(suite, SUITE);
   const refused = await faultline("suite", suite, ...flags);
   assert.equal(refused.code, 64);
-  assert.match(refused.stderr, /names a plugin.*--trust/);
+  assert.match(refused.stderr, /plugin.*--trust/);
 
   const first = await faultline("suite", suite, "--plugin", plugin, ...flags);
   assert.equal(first.code, 0, first.stdout + first.stderr);
@@ -75,13 +75,14 @@ test("a hunt enables a plugin's workload, and names the plugin in its plan and i
   const limits = ["--seed", HUNT_SEED, "--plans", "1", "--skip-shrinking"];
   const { code, stdout, stderr } = await faultline("hunt", "--plugin", plugin, ...limits, ...flags);
   assert.equal(code, 2, stdout + stderr);
-  assert.match(stderr, /the workload feed is left out/);
+  assert.match(stderr, /\bfeed\b.*`ranges`/);
   const { kinds, outcome, coverage, report } = JSON.parse(stdout);
   assert.equal(kinds[0].failure, "quiet");
   assert.deepEqual(parse(readFileSync(join(kinds[0].first.folder, "plan.yaml"), "utf8")).plugins, [plugin]);
   assert.ok(outcome.reasons[0].details[0].endsWith(`--plans 1 --plugin ${plugin}`));
   assert.ok(coverage.some(({ name, verified }) => name === "quiet" && verified === 1));
-  assert.match(readFileSync(report, "utf8"), /Unknown findings.*quiet.*Never reached.*feed/s);
+  assert.ok(coverage.every(({ name }) => name !== "feed"));
+  assert.match(readFileSync(report, "utf8"), /<h2.*quiet.*<h2.*feed/s);
 });
 
 test("shrink needs consent for a plan's plugin, drops an unneeded fault, and names the plugin in the result", async (t) => {

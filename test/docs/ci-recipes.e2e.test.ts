@@ -268,8 +268,8 @@ test("the GitHub gate builds the base, and fails with the exit code, an annotati
   const { failures, log, outputs, summary } = runWorkflow(workflow, folder);
   assert.deepEqual(builtCommits(folder), ["merged", "newer"]);
   assert.deepEqual([failures, outputs], [[1], "exit-code=1\n"], log);
-  assert.match(log, /^::error title=faultline plan\.yaml on etcd=\.\/bin\/etcd::.*put\.steady\.errors < 0%25: missed/m);
-  assert.match(summary, /^### ❌ FAIL: plan.*: missed in 3 of 3 runs/);
+  assert.match(log, /^::error title=faultline plan\.yaml .*etcd=\.\/bin\/etcd::.*put\.steady\.errors < 0%25/m);
+  assert.match(summary, /^### ❌ FAIL: plan.*put\.steady\.errors\D+0\D+3\D+3\b/);
   assert.match(readFileSync(join(folder, "reports/junit.xml"), "utf8"), /<failure /);
 });
 

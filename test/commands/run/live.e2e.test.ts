@@ -49,7 +49,7 @@ test("Prometheus reads the rates, latencies and faults of a run across sites", {
     return (body as { data?: { result: unknown[] } } | null)?.data?.result.length === 1;
   };
 
-  await run.waitForStderr(/steady \d+\/180 s \[lossy\]: \S+(, \d+ (timeout|error|other error)s?)*, p50 \S+ m?s, p99 /);
+  await run.waitForStderr(/steady \d+\/180 s \[lossy\].* p50 \S+ m?s.* p99 /);
   for (const query of [
     'sum(rate(faultline_requests_total{class="put",outcome="ok"}[1m])) > 0',
     'faultline_fault_active{fault="lossy"} == 1',

@@ -3,8 +3,10 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import { isInstalled } from "../../support/etcd-server.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
+import { assertShows } from "../../support/shown.ts";
 
 const place = new Workspace();
 after(() => place.remove());
@@ -32,5 +34,9 @@ test("a lost flag fails the suite", { skip: !isInstalled("etcd") && "etcd is not
   const options = ["--target", `etcd=${program}`, "--seed", "1", "--out", place.reports];
   const { code, stdout, stderr } = await faultline("suite", suite, ...options);
   assert.equal(code, 1, stderr + stdout);
-  assert.match(stdout, /Failed twice to launch with settings that work on etcd: .* not defined: -metrics/);
+  const [{ outcome }] = readSuiteHistory(place.reports).suiteRuns;
+  const [{ kind, summary }] = outcome.reasons;
+  assert.equal(kind, "regression");
+
+  for (const text of [summary, stdout]) assertShows(text, "flag provided but not defined: -metrics");
 });

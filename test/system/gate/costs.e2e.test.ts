@@ -3,20 +3,26 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { unsynced } from "../../../src/harness/bench/compare/syncs.ts";
+import { COST_MEASURES } from "../../../src/harness/metrics/cost-measures.ts";
+import { limitSubject } from "../../../src/harness/model/suite-run.ts";
 import { flawedBuild, start, workspace } from "../../commands/compare/tiny-costs.ts";
 import { eventually } from "../../support/etcd-server.ts";
 import { nightlyTest } from "../../support/nightly.ts";
+import { assertShows, warningsAbout } from "../../support/shown.ts";
 
 test("a costly request fails for its own case, which alone is profiled and repeated", async () => {
   const { code, stdout, folder, comparison } = await start("cpu", "mutant:costly-keepalive", "put, user-keepalive")
     .ended;
   assert.equal(code, 1, stdout);
-  assert.match(comparison.headline, /^A user's keepalive takes .* times the CPU in mutant:costly-keepalive/);
+  const { limit } = comparison.judged.find(({ figure }) => figure === "cost.user-keepalive.cpu");
+  assert.equal(comparison.outcome.reasons[0].subject, limitSubject(limit));
+  assertShows(comparison.headline, "mutant:costly-keepalive");
   assert.match(stdout, /^repeat .*'costs\.cases=\[user-keepalive\]'/m);
   assert.doesNotMatch(stdout, /put\.syncs/);
-  assert.match(JSON.stringify(comparison.outcome.notes), /Left out what neither build reports: allocation/);
+  assertShows(JSON.stringify(warningsAbout("measures", comparison.outcome)), COST_MEASURES.allocated.label);
   assert.deepEqual(readdirSync(folder).sort(), ["comparison.json", "profiles", "report.html"]);
-  assert.match(readFileSync(join(folder, "report.html"), "utf8"), /The cases that changed.*?<svg.*?user-keepalive/s);
+  assert.match(readFileSync(join(folder, "report.html"), "utf8"), /<svg(?:(?!<\/svg>).)*user-keepalive/s);
 
   // A single member logs and syncs each sequential put once.
   const [{ a }] = comparison.pairs;
@@ -25,15 +31,18 @@ test("a costly request fails for its own case, which alone is profiled and repea
 });
 
 test("a build passes against itself, and names the case that it cannot run", async () => {
-  const { code, stdout } = await start("same", "ts", "put, put-follower").ended;
+  const { code, stdout, comparison } = await start("same", "ts", "put, put-follower").ended;
   assert.equal(code, 0, stdout);
-  assert.match(stdout, /Skipped put-follower: A \(ts\) has no follower/);
+  const [{ summary }] = warningsAbout("cases", comparison.outcome);
+  assert.match(summary, /put-follower.*\bts\b.*\bfollower/);
+  assertShows(stdout, summary);
 });
 
 test("a build that saves time by skipping syncs has a violation, and is not measured", async () => {
   const { code, comparison } = await start("unsynced", "mutant:skip-sync", "put").ended;
   assert.deepEqual([code, comparison.judged], [2, []]);
-  assert.match(comparison.headline, /mutant:skip-sync: the store acknowledges puts before they are synced/);
+  assert.equal(comparison.outcome.reasons[0].kind, "violation");
+  assertShows(comparison.headline, "mutant:skip-sync", unsynced(comparison.b.promises));
 });
 
 for (const [mutant, cases, metric] of [

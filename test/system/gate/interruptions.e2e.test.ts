@@ -20,13 +20,13 @@ function runEntry(target: string): ReturnType<typeof faultline> {
   const entry = plans.find(({ plan }) => plan === "interruptions");
   const file = join(place.folder, "suite.yaml");
   writeFileSync(file, stringify({ name: "own", budget, fitSettings, mustFail: null, plans: [entry] }));
-  return faultline("suite", file, "--target", target, "--seed", "2", "--out", place.reports);
+  return faultline("suite", file, "--target", target, "--seed", "2", "--out", place.reports, "--json");
 }
 
 nightlyTest("a member that hangs on a snapshot during a compaction fails the gate", async () => {
   const { code, stdout, stderr } = await runEntry("mutant:snapshot-deadlock");
   assert.equal(code, 1, stderr + stdout);
-  assert.match(stdout, /interruptions on mutant:snapshot-deadlock: Liveness/);
+  assert.equal(JSON.parse(stdout).outcome.reasons[0].kind, "liveness");
 });
 
 nightlyTest("etcd-ts passes the same entry", async () => {

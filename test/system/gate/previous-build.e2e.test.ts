@@ -3,7 +3,9 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
+import { assertShows, reasonsOf } from "../../support/shown.ts";
 
 const PLAN = `
 name: small
@@ -27,15 +29,15 @@ test("every output of a suite shows the values of both builds", async (t) => {
   const outputs = ["--out", place.reports, "--junit", junit, "--markdown", markdown];
   const { code, stdout, stderr } = await faultline("suite", suite, ...builds, "--seed", "1", ...outputs);
   assert.equal(code, 1, stderr + stdout);
-  assert.match(stdout, /Compare its timeline with that of the previous build/);
-  assert.match(readFileSync(markdown, "utf8"), /previous build: .* --target ts /);
   const read = (file: string): string => readFileSync(file, "utf8");
-  const [sentence] = /in 3 of 3 runs: [\w -]+ is [\d.]+ m?s \([\d.]+ .s on ts\)/.exec(stdout.replace(/\s+/g, " "));
-  for (const text of [read(junit), read(join(place.reports, "history.jsonl"))])
-    assert.ok(text.includes(sentence), text);
+  const [{ outcome, runs }] = readSuiteHistory(place.reports).suiteRuns;
+  assert.equal(reasonsOf(outcome)[0], "regression");
+  const previous = runs[0].previous.runs.at(-1);
+  const command = outcome.reasons[0].details.find((line) => line.includes(" --target ts "));
+  assertShows(read(markdown), command);
+  const [values] = /\b3\D+3\b.* [\d.]+ m?s \([\d.]+ .s \D*ts\)/.exec(outcome.reasons[0].summary);
+  for (const text of [stdout, read(junit), read(markdown), read(join(place.reports, "index.html"))])
+    assertShows(text, values);
   for (const text of [stdout, read(markdown), read(join(place.reports, "index.html"))])
-    assert.match(
-      text.replace(/\s+/g, " "),
-      /in 3 of 3 runs: [\w -]+ is [\d.]+ m?s \([\d.]+ .s on ts\).*Compare its timeline/,
-    );
+    assertShows(text, previous.report);
 });

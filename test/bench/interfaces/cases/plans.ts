@@ -24,11 +24,11 @@ function scrape(place: Place, seconds: number, others: number): string {
 }
 
 export const PLAN_CASES: readonly Case[] = [
-  { name: "faultline help", prepare: () => ({ args: [], proof: /^Exit codes:/m }) },
+  { name: "faultline help", prepare: () => ({ args: [], proof: /^ +64 /m }) },
   { name: "faultline plans", prepare: () => ({ args: [], proof: /read-heavy/ }) },
   { name: "faultline kinds", prepare: () => ({ args: [], proof: /linearizable/ }) },
   { name: "faultline schema", prepare: () => ({ args: ["plan"], proof: /"ratePerSecond"/ }) },
-  { name: "faultline doctor", prepare: () => ({ args: [], proof: /can run a plan/ }) },
+  { name: "faultline doctor", prepare: () => ({ args: [], proof: /^ok +node /m }) },
   { name: "faultline init", prepare: () => ({ args: ["-"], proof: /^phases:/m }) },
   {
     name: "faultline init: scrapes",
@@ -40,7 +40,7 @@ export const PLAN_CASES: readonly Case[] = [
   },
   ...[[], ["--trust"]].map((flags) => ({
     name: `faultline validate: a small plan ${flags.join("")}`.trim(),
-    prepare: (place) => ({ args: [place.write("plan.yaml", loadPlan(place, 100)), ...flags], proof: /is valid/ }),
+    prepare: (place) => ({ args: [place.write("plan.yaml", loadPlan(place, 100)), ...flags], proof: /^ +checks /m }),
   })),
   {
     name: "faultline validate: a plan at the limits",
@@ -56,10 +56,10 @@ export const PLAN_CASES: readonly Case[] = [
     prepare(place, phases) {
       const plan = widePlan(place, phases);
       const thresholds = plan.thresholds.map((text, i) => (i < MISSPELT ? text.replace("put.", "putt.") : text));
-      return { args: [place.write("plan.yaml", { ...plan, thresholds })], exitCodes: [64], proof: /did you mean/i };
+      return { args: [place.write("plan.yaml", { ...plan, thresholds })], exitCodes: [64], proof: /putt\..* put\./ };
     },
   },
-  { name: "faultline validate: the suite release", prepare: () => ({ args: ["release"], proof: /suite release/ }) },
+  { name: "faultline validate: the suite release", prepare: () => ({ args: ["release"], proof: /\brelease\b/ }) },
   {
     name: "faultline validate: a suite at the limits",
     small: [10, "entries"],

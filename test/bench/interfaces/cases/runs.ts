@@ -97,10 +97,11 @@ export const RUN_CASES: readonly Case[] = [
     prepare: (place, rate) => ({
       args: [
         ...[place.write("plan.yaml", loadPlan(place, rate)), "--max-rate", rate, "--step", "1s", "--budget", "30s"],
-        ...["--threshold", "request.run.p50 < 2s"],
+        ...["--threshold", "request.run.p50 < 2s", "--json"],
       ],
       exitCodes: PASS_OR_BUSY,
-      proof: /at least/,
+      proof: (stdout) =>
+        JSON.parse(stdout).searches[0].steps.length > 0 && JSON.parse(stdout).searches[0].missedAt === null,
     }),
   },
   {
@@ -108,9 +109,9 @@ export const RUN_CASES: readonly Case[] = [
     small: [100, RATE],
     least: null,
     prepare: (_, rate) => ({
-      args: ["--target", "ts", "--members", 1, "--rate", rate, "--budget", "10s"],
+      args: ["--target", "ts", "--members", 1, "--rate", rate, "--budget", "10s", "--json"],
       exitCodes: PASS_OR_BUSY,
-      proof: /serializable .*% served/,
+      proof: (stdout) => JSON.parse(stdout).figures.some(({ mode }) => mode === "serializable"),
     }),
   },
   {
@@ -136,18 +137,18 @@ export const RUN_CASES: readonly Case[] = [
       const costs = { keys, leases: 10, leaseKeys: 10, watches: 10, users: 1, cases: ["get", "put"] };
       const plan = place.write("costs.yaml", { name: "costs", members: 1, costs });
       return {
-        args: ["ts", "ts", "--plan", plan, "--budget", "1m", "--seed", place.seed],
+        args: ["ts", "ts", "--plan", plan, "--budget", "1m", "--seed", place.seed, "--json"],
         exitCodes: PASS_OR_BUSY,
-        proof: /Measured on [1-9]/,
+        proof: (stdout) => JSON.parse(stdout).pairs.length > 0,
       };
     },
   },
   {
     name: "faultline hunt",
     prepare: (place) => ({
-      args: ["--plans", 1, "--seed", place.seed, "--skip-shrinking"],
+      args: ["--plans", 1, "--seed", place.seed, "--skip-shrinking", "--json"],
       exitCodes: PASS_OR_BUSY,
-      proof: /of 1 random plan/,
+      proof: (stdout) => JSON.parse(stdout).plans === 1,
     }),
   },
   {
@@ -161,9 +162,9 @@ export const RUN_CASES: readonly Case[] = [
     small: [200, RATE],
     least: null,
     prepare: (place, rate) => ({
-      args: [failingPlan(place, rate), "--old", MUTANT, "--new", "ts", "--old-rate", "200/200"],
+      args: [failingPlan(place, rate), "--old", MUTANT, "--new", "ts", "--old-rate", "200/200", "--json"],
       exitCodes: PASS_OR_BUSY,
-      proof: /new build +failed in 0 of [1-9]/,
+      proof: (stdout) => JSON.parse(stdout).new.runs > 0 && JSON.parse(stdout).new.failed === 0,
     }),
   },
   {

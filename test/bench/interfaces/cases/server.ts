@@ -63,7 +63,7 @@ export const SERVER_CASES: readonly Case[] = [
   {
     name: "faultline inspect",
     small: KEYS,
-    prepare: async (place, keys) => ({ args: [await dataDirectory(place, keys)], proof: /records; the WAL ends/ }),
+    prepare: async (place, keys) => ({ args: [await dataDirectory(place, keys)], proof: /^wal\/\S+\.wal /m }),
   },
   ...["simple", "json", "fields", "protobuf"].map((format) =>
     onStore(`get: -w ${format}`, [2000, "keys"], (keys) => ({
