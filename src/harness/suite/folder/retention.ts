@@ -1,5 +1,5 @@
 /** Limits the disk space of suite runs: compresses members' data, and deletes what exceeds the `keep` limits. */
-import { createReadStream, createWriteStream, rmSync } from "node:fs";
+import { createReadStream, createWriteStream, rmSync, statSync } from "node:fs";
 import { basename, relative } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
@@ -40,8 +40,8 @@ const BULK: readonly string[] = [
 ];
 
 /**
- * Compresses each file of a run's member data in place. `gunzip -r data` restores them. Rejects with system errors, and
- * then leaves the file that it was compressing as it was.
+ * Compresses each file of a run's member data in place, and keeps its mode. `gunzip -r data` restores them. Rejects
+ * with system errors, and then leaves the file that it was compressing as it was.
  */
 export async function compressData(folder: string): Promise<void> {
   const data = findConfined(folder, RUN_FILES.data, "folder");
@@ -50,8 +50,9 @@ export async function compressData(folder: string): Promise<void> {
     if (path.endsWith(".gz")) continue;
     const compressed = `${path}.gz`;
     rmSync(compressed, { force: true });
+    const mode = statSync(path).mode & 0o777;
     try {
-      await pipeline(createReadStream(path), createGzip({ level: LEVEL }), createWriteStream(compressed));
+      await pipeline(createReadStream(path), createGzip({ level: LEVEL }), createWriteStream(compressed, { mode }));
     } catch (error) {
       rmSync(compressed, { force: true });
       throw error;

@@ -1,12 +1,23 @@
 /** Which run folders a suite deletes. */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { cpSync, existsSync, globSync, mkdirSync, readdirSync, renameSync, truncateSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import type { ConfinedPath } from "../../../../src/harness/stored/confined-path.ts";
 import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
-import { deletionsOf, pruneSuiteRuns } from "../../../../src/harness/suite/folder/retention.ts";
+import { compressData, deletionsOf, pruneSuiteRuns } from "../../../../src/harness/suite/folder/retention.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 import { FakeSuiteRunner, fakeSuiteRunner, type ScriptedResult, suiteOf } from "../fake-runner.ts";
 
 /** A run whose report takes 10 bytes. */
@@ -154,4 +165,17 @@ test("the first run of a failure counts towards the total", () => {
   assert.deepEqual(deleted(runs, 40), ["b"]);
   assert.deepEqual(deleted(runs, 30), ["b", "first/data"]);
   assert.deepEqual(deleted(runs, 20), ["b", "first"]);
+});
+
+test("compressed data keeps its mode, so that no other user gains access to it", async (t) => {
+  const folder = temporaryFolder(t);
+  mkdirSync(join(folder, "data"));
+  const files = ["own", "shared"].map((name) => join(folder, "data", name));
+  for (const [i, file] of files.entries()) writeFileSync(file, "a value", { mode: i === 0 ? 0o600 : 0o666 });
+  const modes = files.map((file) => statSync(file).mode);
+  await compressData(folder);
+  assert.deepEqual(
+    files.map((file) => statSync(`${file}.gz`).mode),
+    modes,
+  );
 });
