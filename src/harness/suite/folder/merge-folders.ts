@@ -56,6 +56,7 @@ export function mergeFolders(
     // As in a suite, the limits apply before the result is made, so that it links only to reports that remain.
     pruneSuiteRuns({ suite: first.last.suite, night: name, ...common }, reports);
     const copied = shards.map((shard, i) => {
+      // Only the copy must exist: if `out` is the shard's folder, the limits may have deleted the original.
       const moved = (report: string): string | null => {
         const copy = join(name, machineFolder(i), relative(shard.suiteRun.night, report));
         return isOwnReport(shard, report) && findConfined(out, copy, "file") !== null ? copy : null;
@@ -139,7 +140,8 @@ function copyShard(shard: Shard, merged: string, into: string): readonly Attempt
   const root = join(folder, suiteRun.night);
   const reports = suiteRun.runs
     .flatMap((run) => [run, ...(run.superseded ?? []), ...(run.previous?.runs ?? [])])
-    .flatMap(({ report }) => (report !== null && isOwnReport(shard, report) ? report : []));
+    .flatMap(({ report }) => (report !== null && isOwnReport(shard, report) ? report : []))
+    .filter((report) => findConfined(folder, report, "file") !== null);
   const files = new Set(reports.flatMap((report) => filesIn(requireConfined(folder, dirname(report)))));
   const { attempts = [] } = readJournals(folder, suiteRun.suite).find(({ name }) => name === suiteRun.night) ?? {};
   const byFolder = new Map(attempts.map((attempt) => [attempt.folder, attempt]));
@@ -157,8 +159,8 @@ function copyShard(shard: Shard, merged: string, into: string): readonly Attempt
   );
 }
 
-function isOwnReport({ folder, suiteRun }: Shard, report: string): boolean {
-  return report.startsWith(`${suiteRun.night}/`) && findConfined(folder, report, "file") !== null;
+function isOwnReport({ suiteRun }: Shard, report: string): boolean {
+  return report.startsWith(`${suiteRun.night}/`);
 }
 
 /** Replaces the path of each report. */

@@ -1,7 +1,15 @@
 /** A suite's folder: what a job must carry over, what a damaged or older one gives, and a disk that fills up. */
 
 import assert from "node:assert/strict";
-import fs, { appendFileSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import fs, {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -129,6 +137,18 @@ test("merge does not take an earlier pass for a damaged last line, and the next 
   const { exitCode, runs } = merge();
   assert.equal(exitCode, EXIT.pass);
   assert.equal(readFileSync(join(fake.reports, "merged", runs[0]?.report ?? ""), "utf8"), "a page");
+});
+
+test("a merge into a shard's own folder links to its copies, although the limits delete the originals", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  const suite = await suiteOf("name: own\nbudget: 10m\nmustFail: null\nplans: [steady]\nkeep: { suiteRuns: 1 }\n");
+  const shard = await fake.run(suite, () => ({}));
+  const { night, runs } = mergeFolders([fake.reports], fake.reports, Infinity, readSuiteHistory);
+  assert.equal(existsSync(join(fake.reports, shard.night)), false);
+  assert.deepEqual(
+    runs.map(({ report }) => report),
+    [`${night}/machine-1/run-1/report.html`],
+  );
 });
 
 slowTest("a journal of release 2d1094b, whose runs have no evidence, keeps its failures", async (t) => {
