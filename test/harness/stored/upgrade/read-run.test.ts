@@ -8,7 +8,7 @@ import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { checkRunFolder } from "../../../../src/harness/run/layouts.ts";
 import { writeRunReport } from "../../../../src/harness/run/report.ts";
 import { readRun } from "../../../../src/harness/stored/read-run.ts";
-import { readVerdict } from "../../../../src/harness/stored/run-files.ts";
+import { readAppRecords, readVerdict } from "../../../../src/harness/stored/run-files.ts";
 import { withAssumedStalls } from "../../../../src/harness/stored/upgrade/evaluation.ts";
 import { intervalsOf, scopeOf } from "../../../../src/harness/stored/upgrade/intervals.ts";
 import { timelinesOf } from "../../../../src/harness/stored/upgrade/timeline.ts";
@@ -113,4 +113,19 @@ test("4dbc14c0: the run of a test's cluster keeps the test's failure, its events
     ["met"],
   );
   assert.match(readFileSync(await writeRunReport(folder), "utf8"), /the cache was stale/);
+});
+
+test("5114277b: a report shows public settings, and withholds a value whose file is gone", async (t) => {
+  const folder = temporaryFolder(t);
+  cpSync("test/harness/stored/5114277b", folder, { recursive: true });
+  const { plan } = readRun(folder);
+  assert.deepEqual(
+    plan.apps?.map(({ publicSettings }) => publicSettings),
+    [true, undefined],
+  );
+  const values = /us-east-1|Cell-B7|Tq4v-signing/g;
+  const printed = JSON.stringify(readAppRecords(folder, plan));
+  assert.deepEqual(printed.match(values), ["us-east-1", "Cell-B7", "Tq4v-signing"]);
+  const page = readFileSync(await writeRunReport(folder), "utf8");
+  assert.deepEqual(new Set(page.match(values)), new Set(["us-east-1", "Cell-B7"]));
 });

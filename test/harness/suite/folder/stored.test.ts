@@ -1,8 +1,10 @@
 /** A suite's folder: what a job must carry over, what a damaged or older one gives, and a disk that fills up. */
 
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import fs, {
   appendFileSync,
+  cpSync,
   existsSync,
   mkdirSync,
   readdirSync,
@@ -11,7 +13,7 @@ import fs, {
   writeFileSync,
 } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { uncaughtFailure } from "../../../../src/commands/bug-text.ts";
 import { EXIT } from "../../../../src/harness/model/exit.ts";
@@ -21,7 +23,9 @@ import { addSecrets } from "../../../../src/harness/secrets/known.ts";
 import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
 import { readJournals } from "../../../../src/harness/suite/folder/journal.ts";
 import { mergeFolders } from "../../../../src/harness/suite/folder/merge-folders.ts";
+import { pruneSuiteRuns } from "../../../../src/harness/suite/folder/retention.ts";
 import { slowTest } from "../../../support/effort.ts";
+import { temporaryFolder } from "../../../support/resources.ts";
 import { fakeSuiteRunner, suiteOf } from "../fake-runner.ts";
 
 const SUITE = await suiteOf("name: own\nbudget: 10m\nmustFail: null\nplans: [steady, short]\n");
@@ -149,6 +153,21 @@ test("a merge into a shard's own folder links to its copies, although the limits
     runs.map(({ report }) => report),
     [`${night}/machine-1/run-1/report.html`],
   );
+});
+
+test("0933c4d0: a merged suite run has its limits, which apply to the runs in its journal", (t) => {
+  const reportsDir = temporaryFolder(t);
+  cpSync("test/harness/stored/0933c4d0", reportsDir, { recursive: true });
+  const [merged] = readSuiteHistory(reportsDir).suiteRuns;
+  assert.ok(merged?.keep && merged.runs[0]?.report);
+  assert.deepEqual(merged.keep, { suiteRuns: 2, failuresPerKind: 1, totalBytes: 1e9 });
+  const report = join(reportsDir, merged.runs[0].report);
+  mkdirSync(dirname(report), { recursive: true });
+  writeFileSync(report, randomBytes(10_000), { flush: true });
+  const folder = { reportsDir, readHistory: readSuiteHistory, log: () => undefined };
+  assert.equal(pruneSuiteRuns(merged, folder), false);
+  pruneSuiteRuns({ ...merged, keep: { ...merged.keep, totalBytes: 1 } }, folder);
+  assert.deepEqual(readdirSync(join(reportsDir, merged.night, "machine-1")), []);
 });
 
 slowTest("a journal of release 2d1094b, whose runs have no evidence, keeps its failures", async (t) => {
