@@ -44,7 +44,7 @@ nightlyTest(
     const { code, stdout, stderr } = await faultline("suite", suite, ...builds, "--seed", "1", ...outputs);
     assert.equal(code, 1, stderr + stdout);
     for (const text of [stdout, readFileSync(markdown, "utf8")])
-      assertShows(text, DIAGNOSIS_TITLES.server, "limit: list.steady.p50");
+      assert.match(text.replace(/\s+/g, " "), new RegExp(`${RegExp.escape(DIAGNOSIS_TITLES.server)}.* \`--against`));
     const { pinned, changes } = readSuiteHistory(place.reports).suiteRuns[0].runs[0].comparison;
     assert.equal(pinned.target, "ts");
     assert.equal(changes.find(({ metric }) => metric === "list.steady.p50").status, "FAIL");
