@@ -3,7 +3,7 @@ import { addCoverage, coverageText } from "../model/coverage.ts";
 import { plural } from "../model/format.ts";
 import { byHarm } from "../model/harm.ts";
 import { type Evidence, failuresIn, harmOf, statusOf, withPrefix } from "../model/outcome.ts";
-import { hasRule } from "../model/qualifier-kinds.ts";
+import { rowOf } from "../model/qualifier-kinds.ts";
 import { WAIVER_LIMITS, waive } from "./waivers.ts";
 
 /** The waivers that apply to a series. One without any, such as `run --repeat`, needs every run to be conclusive. */
@@ -42,14 +42,18 @@ export function evaluateSeries(waiver: SeriesWaiver, given: readonly SeriesRun[]
   const masked = countRuns(given.filter((run) => run.isMasked === true && !isInconclusive(run)));
   const limit = WAIVER_LIMITS.inconclusiveRuns[waiver];
   const isWithinLimit = inconclusive <= ("oneIn" in limit ? (total - masked) / limit.oneIn : limit.count);
-  // Other seeds say nothing about a failure that may hide in this run.
-  const stands = (evidence: Evidence): boolean => waiver === "unlucky-seeds" && hasRule(evidence, "overRuns", "blocks");
+  const stands = (evidence: Evidence): boolean => waiver === "unlucky-seeds" && mayHideFailure(evidence);
   const waived = (run: SeriesRun): SeriesRun => ({
     ...run,
     evidence: run.evidence.map((evidence) => (stands(evidence) ? evidence : waive(waiver, evidence, run.times))),
   });
   const runs = isWithinLimit ? given.map(waived) : given;
   return { runs, total, inconclusive, masked, isWithinLimit, isConclusive: !runs.some(isInconclusive) };
+}
+
+/** Whether other seeds cannot make up for this doubt. A qualifier counts only if it is the doubt's cause. */
+function mayHideFailure({ cause, qualifiers = [] }: Evidence): boolean {
+  return qualifiers.map(rowOf).some((row) => row.overRuns === "blocks" && row.cause === cause);
 }
 
 export function isInconclusive({ evidence }: Pick<SeriesRun, "evidence">): boolean {
@@ -61,8 +65,9 @@ function countRuns(runs: readonly SeriesRun[]): number {
 }
 
 /** Evidence with the same key is treated alike by every decision, so one piece can stand for that of several runs. */
-export function evidenceKey({ subject, kind, cause, waived }: Evidence): string {
-  return JSON.stringify([subject, kind, cause, waived?.by]);
+export function evidenceKey(evidence: Evidence): string {
+  const { subject, kind, cause, waived } = evidence;
+  return JSON.stringify([subject, kind, cause, waived?.by, mayHideFailure(evidence)]);
 }
 
 /** The first of the most harmful pieces with each key. It also has the failures and waivers of the others. */

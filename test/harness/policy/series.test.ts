@@ -5,6 +5,7 @@ import type { DoubtCause } from "../../../src/harness/model/doubts.ts";
 import { ABOUT_RUN, type Evidence } from "../../../src/harness/model/outcome.ts";
 import { evaluateSeries, type SeriesWaiver } from "../../../src/harness/policy/series.ts";
 import { WAIVER_LIMITS } from "../../../src/harness/policy/waivers.ts";
+import { RunTally } from "../../../src/harness/reproduce/trials/tally.ts";
 
 function doubt(cause: DoubtCause): Evidence {
   return { ...ABOUT_RUN, kind: "inconclusive", cause, summary: cause };
@@ -21,6 +22,17 @@ test("waiver unlucky-seeds stops above a third of the runs, and at a doubt about
   assert.deepEqual([allows("unlucky-seeds", 3, 9), allows("unlucky-seeds", 3, 8)], [true, false]);
   for (const cause of ["host-stall", "unresponsive", "unsettled"] as const)
     assert.equal(allows("unlucky-seeds", 1, 100, [doubt(cause)]), false, cause);
+});
+
+test("waiver unlucky-seeds covers too few samples, although the threshold's metric is a lower bound", () => {
+  assert.ok(allows("unlucky-seeds", 1, 9, [{ ...doubt("too-few-samples"), qualifiers: [{ kind: "lower-bound" }] }]));
+});
+
+test("an idle gap blocks a pass, although an earlier run had too few samples for the same threshold", () => {
+  const tally = new RunTally();
+  tally.add([doubt("too-few-samples")]);
+  tally.add([{ ...doubt("too-few-samples"), qualifiers: [{ kind: "idle-gap" }] }]);
+  assert.equal(evaluateSeries("unlucky-seeds", [...tally.runs, { evidence: [], times: 9 }]).isConclusive, false);
 });
 
 test("waiver generated-plans stops above half of the runs", () => {
