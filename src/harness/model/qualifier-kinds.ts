@@ -59,7 +59,8 @@ const ROWS: { readonly [Kind in Qualifier["kind"]]: Row | ((facts: OfKind<Kind>)
       "Make every instance use gRPC, or JSON over HTTP/1.1, at the endpoints that it is given. Otherwise, remove this threshold.",
   },
   "no-metrics": { cause: "too-few-samples", advice: NO_METRICS_ADVICE },
-  "only-in-stalls": { cause: "host-stall", overRuns: "excuses" },
+  // It has no cause of its own, because it only excuses a miss, and the waiver that does so states the cause.
+  "only-in-stalls": { overRuns: "excuses" },
   "cpu-limit": (limit) => ({
     ...slowed(`the run reached ${cpuLimitText(limit)}`, `${cpuLimitText(limit)} throttled the run`),
     advice: `Raise ${limit.isHidden ? "the CPU limit of the task or cgroup that contains this container" : cpuLimitText(limit)}, or send less load.`,

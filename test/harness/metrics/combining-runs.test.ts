@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { beforeEnd, concludeThreshold } from "../../../src/harness/run/evaluate/gate.ts";
 import { inComparison, inOtherSeries, RESULTS } from "./qualified-results.ts";
 
 /** Of the pairs, q has the result, + meets the limit and - misses it. With *, the runs that decided it meet it. */
@@ -49,3 +50,8 @@ for (const [name, table, combine] of [
       rows,
     );
   });
+
+test("a miss that a stall would excuse has too few samples if its interval has not ended", () => {
+  const [unended] = beforeEnd([RESULTS["CPU limit"]], [], [], 0);
+  assert.equal(concludeThreshold(unended).evidence.cause, "too-few-samples");
+});
