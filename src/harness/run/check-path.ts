@@ -8,7 +8,11 @@ import { DEFAULT_STEPS } from "../checks/budget.ts";
 import { checkImported } from "../checks/imported/check.ts";
 import type { OnProgress } from "../checks/progress.ts";
 import { excerpt, type ImportedHistory } from "../history/imported.ts";
+import type { Plan } from "../model/plan.ts";
 import type { Verdict } from "../model/verdict.ts";
+import { isFields, type SchemaNode } from "../plan/json-schema.ts";
+import { fromStoredPlan } from "../plan/record.ts";
+import { planSchemas } from "../plan/schema.ts";
 import { loadNamedPlugins } from "../plugins/load.ts";
 import { BUILT_IN, type Registry } from "../registry.ts";
 import { isInEpochs, readEpochFacts } from "../stored/epochs/files.ts";
@@ -144,7 +148,8 @@ async function* withProgress(content: AsyncIterable<Uint8Array>, onProgress?: On
  */
 async function registryOfRun(folder: string, given: Registry, trust: boolean): Promise<Registry> {
   if (!existsSync(join(folder, RUN_FILES.plan))) return given;
-  const { plugins: paths = [], checks } = readPlan(folder);
+  const plan = readPlan(folder);
+  const { plugins: paths = [], checks } = plan;
   const replaced = paths.length === 0 ? undefined : replacedCheckOf(folder);
   if (replaced !== undefined)
     throw new RunError(
@@ -153,7 +158,7 @@ async function registryOfRun(folder: string, given: Registry, trust: boolean): P
     );
   const registry = await loadNamedPlugins(given, { paths, folder, source: folder, trust });
   const unknown = checks.find((check) => !registry.checks.some(({ name }) => name === check));
-  if (unknown === undefined) return registry;
+  if (unknown === undefined) return paths.length === 0 ? registry : withoutReplacedFaults(registry, plan);
   throw new RunError(`${folder}: unknown check ${unknown}; pass the plugin that defines it with --plugin`, "usage");
 }
 
@@ -162,6 +167,18 @@ function replacedCheckOf(folder: string): string | undefined {
   const { checks = [] } = existsSync(join(folder, RUN_FILES.verdict)) ? readVerdict(folder) : {};
   const ofPlugins = checks.flatMap(({ check, label }) => (label === undefined ? [] : check));
   return ofPlugins.find((check) => BUILT_IN.checks.some(({ name }) => name === check));
+}
+
+/**
+ * Up to 0.10.0, a plugin's fault could replace a built-in one. If a built-in kind rejects the settings that were stored
+ * under its name, they were a plugin's, and the kind is left out so that no check reads them as its own.
+ */
+function withoutReplacedFaults(registry: Registry, plan: Plan): Registry {
+  const { faults } = fromStoredPlan(plan, planSchemas(BUILT_IN).json, registry.targets) as { faults: SchemaNode[] };
+  const replaced = BUILT_IN.faults.filter(({ name, settings }) =>
+    faults.some((written) => isFields(written[name]) && !settings.safeParse(written[name]).success),
+  );
+  return { ...registry, faults: registry.faults.filter((kind) => !replaced.includes(kind)) };
 }
 
 /** `initial` is as for `checkImported`. */

@@ -7,7 +7,7 @@ import { checkLiveness } from "../../../src/harness/checks/liveness/liveness.ts"
 import { checkLocks } from "../../../src/harness/checks/lock.ts";
 import { MemberClocks } from "../../../src/harness/checks/member-clocks.ts";
 import { checkRecipes } from "../../../src/harness/checks/recipes/recipes.ts";
-import { clockRatesOf } from "../../../src/harness/faults/kinds/clock.ts";
+import { CLOCK, clockRatesOf } from "../../../src/harness/faults/kinds/clock.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import { CLOCK_RATE_ENTRY } from "../../../src/harness/model/clock.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
@@ -107,7 +107,7 @@ test("an expiry is overdue despite a wall jump, and later by the rate of a slow 
       thresholds: [],
       electionTimeoutMs: 1000,
       deadlineMs: 2000,
-      clockRates: clockRatesOf(faults),
+      clockRates: clockRatesOf(faults, [CLOCK]),
     };
     return checkLiveness(run, { ...limits, intervals: [], faults, hasQuota: false, hostStalls: [] })[0]?.kind;
   };

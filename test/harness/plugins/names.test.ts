@@ -1,8 +1,9 @@
 /** A plugin cannot take a name that faultline has. The stored runs of plugins that once could still open. */
 import assert from "node:assert/strict";
-import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { gunzipSync, gzipSync } from "node:zlib";
 import { parse } from "yaml";
 import { z } from "zod";
 import { faultsSchema } from "../../../src/harness/plan/faults.ts";
@@ -58,6 +59,17 @@ function storedRun(t: TestContext): string {
   return folder;
 }
 
+/** Writes the plugin of that run as it is after the upgrade, and returns its path. */
+function renamedPlugin(folder: string): string {
+  const plugin = join(folder, "own.mjs");
+  const check = "check: () => ({ checked: 1, findings: [] })";
+  writeFileSync(
+    plugin,
+    `export default { checks: [{ name: "my-admin", label: "Mine", description: "Mine.", ${check} }] };`,
+  );
+  return plugin;
+}
+
 test("a stored plan keeps a plugin's settings, and none of them is taken for faultline's", (t) => {
   const plan = readPlan(storedRun(t));
   const names = ["apps", "topology", "epochs", "costs"];
@@ -85,12 +97,7 @@ test("the report and the pack of a run whose plugin had built-in names can be wr
 
 test("a built-in check does not stand in for the plugin's check of a stored run", async (t) => {
   const folder = storedRun(t);
-  const plugin = join(folder, "own.mjs");
-  const check = "check: () => ({ checked: 1, findings: [] })";
-  writeFileSync(
-    plugin,
-    `export default { checks: [{ name: "my-admin", label: "Mine", description: "Mine.", ${check} }] };`,
-  );
+  const plugin = renamedPlugin(folder);
   const verdict = readFileSync(join(folder, "verdict.json"), "utf8");
   const refused = await faultlineInProcess("check", folder, "--plugin", plugin);
   assert.equal(refused.code, 64);
@@ -102,6 +109,35 @@ test("a built-in check does not stand in for the plugin's check of a stored run"
 
   const { stdout } = await faultlineInProcess("check", join(folder, "history.jsonl.gz"), "--plugin", plugin, "--json");
   assert.match(stdout, /"check": "my-admin"/);
+});
+
+/** Checks the stored run as if `clock` with these settings were its only fault, and the later puts had timed out. */
+async function explainsErrors(t: TestContext, settings: object): Promise<boolean> {
+  const folder = storedRun(t);
+  const edit = (name: string, change: (content: Buffer) => string | Buffer): void =>
+    writeFileSync(join(folder, name), change(readFileSync(join(folder, name))));
+  edit("plan.json", (content) => {
+    const plan = JSON.parse(String(content));
+    const faults = [{ ...plan.faults[2], fault: { kind: "clock", ...settings } }];
+    return JSON.stringify({ ...plan, faults, checks: ["converged"] });
+  });
+  edit("events.jsonl", (content) => String(content).replaceAll(/.*"(?:cut-link|restore)-silence".*\n/g, ""));
+  edit("history.jsonl.gz", (content) => {
+    const lines = String(gunzipSync(content)).trimEnd().split("\n");
+    const outcome = { kind: "unknown", reason: "no answer by the deadline" };
+    const records = lines.map((line) => JSON.parse(line));
+    const failed = records.map((one) => (one.phase === "steady" && one.startNs > 1.45e9 ? { ...one, outcome } : one));
+    return gzipSync(failed.map((one) => `${JSON.stringify(one)}\n`).join(""));
+  });
+  rmSync(join(folder, "verdict.json"));
+  const { stdout } = await faultlineInProcess("check", folder, "--plugin", renamedPlugin(folder), "--json");
+  return JSON.parse(stdout).outcome.notes.some(({ waived }) => waived?.by === "explained-by-fault");
+}
+
+test("the fault clock of a stored run's plugin explains errors, which a jump of the built-in clock does not", async (t) => {
+  assert.equal(await explainsErrors(t, { member: "n1", jump: 1000 }), false);
+  assert.equal(await explainsErrors(t, { member: "n1", skew: 1000 }), true);
+  assert.equal(await explainsErrors(t, { rate: 1 }), true);
 });
 
 test("a fault's kind is told from the common keys even if its schema returns an instance of a class", () => {

@@ -7,7 +7,7 @@ import type { StatedConsequence } from "../../model/consequence.ts";
 import { formatRoughDuration } from "../../model/format.ts";
 import type { Plan, PlannedFault } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
-import type { BuiltInFault } from "../fault.ts";
+import type { BuiltInFault, FaultKind } from "../fault.ts";
 import { type MembersChoice, someMembers, validateMember } from "../members/choose.ts";
 import { chooseInstrumented, whyNotInstrumented } from "../members/instrumented.ts";
 
@@ -108,9 +108,12 @@ function consequenceOf(rate: number, members: readonly string[]): StatedConseque
   return rate > DISRUPTIVE_RATE ? "everything" : { demands: "floor", impaired: members };
 }
 
-/** The rate of each `clock` among these faults, by the fault's name. */
-export function clockRatesOf(faults: readonly PlannedFault[]): ReadonlyMap<string, number> {
-  const own = faults.filter(({ fault }) => fault.kind === CLOCK.name);
+/** The rate of each `clock` among these faults, by the fault's name. Without `CLOCK` in `kinds`, it was a plugin's. */
+export function clockRatesOf(
+  faults: readonly PlannedFault[],
+  kinds: readonly FaultKind[],
+): ReadonlyMap<string, number> {
+  const own = kinds.includes(CLOCK) ? faults.filter(({ fault }) => fault.kind === CLOCK.name) : [];
   return new Map(own.map(({ name, fault }) => [name, Number(fault["rate"] ?? 1)]));
 }
 

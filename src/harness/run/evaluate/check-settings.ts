@@ -88,7 +88,7 @@ function livenessOptionsOf(
   return {
     intervals,
     faults: plan.faults,
-    clockRates: clockRatesOf(plan.faults),
+    clockRates: clockRatesOf(plan.faults, registry.faults),
     thresholds: readThresholds(plan).thresholds,
     hasHealthyInterval: hasHealthyInterval(plan),
     hasOpenLoopInterval: hasOpenLoopInterval(plan),
