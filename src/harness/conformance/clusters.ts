@@ -103,7 +103,7 @@ async function observeRow(row: Row, subject: Subject, setup: ClusterSetup): Prom
 }
 
 /** An exit makes a secured row wrong. An earlier difference stays, so that a known crash cannot excuse it. */
-function withExit(observation: RowObservation, { member, reason }: Crash): RowObservation {
+export function withExit(observation: RowObservation, { member, reason }: Crash): RowObservation {
   if (observation.status === "wrong") return { ...observation, exited: member };
   const { exchanges, durationMs } = observation;
   const difference = { kind: "exit", method: exchanges.at(-1)?.method ?? "", reason } as const;

@@ -236,7 +236,7 @@ function evidenceOfQuota(subject: string, { nearQuota }: Subject): readonly Evid
 const SELECTION_ADVICE = "Select rows that apply to the store and belong to its profile. `--list` shows all rows.";
 
 /** A name under `--only` is a request, so other rows that pass do not make up for it if none of its rows applies. */
-function evidenceOfNames(
+export function evidenceOfNames(
   { target, rows, inapplicable = [] }: TargetConformance,
   { only = [], rows: selected }: ConformanceOptions,
 ): readonly Evidence[] {

@@ -191,7 +191,7 @@ export class ManagedCluster implements Session {
   }
 }
 
-function moveLogs(folder: string, destination: string, { log }: ManagedClusterOptions): void {
+export function moveLogs(folder: string, destination: string, { log }: ManagedClusterOptions): void {
   const logs = join(folder, RUN_FILES.logs);
   if (!existsSync(logs)) return;
   mkdirSync(destination, { recursive: true });
@@ -199,7 +199,7 @@ function moveLogs(folder: string, destination: string, { log }: ManagedClusterOp
   log(`the logs are kept in ${destination}`);
 }
 
-function clear(folder: string, keepsLogs: boolean, { keep, log }: ManagedClusterOptions): void {
+export function clear(folder: string, keepsLogs: boolean, { keep, log }: ManagedClusterOptions): void {
   if (keep) return;
   rmSync(keepsLogs ? join(folder, RUN_FILES.data) : folder, { recursive: true, force: true });
   if (keepsLogs) log(`the logs are kept in ${join(folder, RUN_FILES.logs)}`);

@@ -160,6 +160,9 @@ test("a crash fails the run, and an unverified fault makes it inconclusive", () 
   equal(crash.headline, "n2 crashed");
   const both = combine({ ...fine, crashed: ["n2", "n2"], checks: [result("watch", "invalid")] });
   deepEqual([both.exitCode, both.headline], [2, "Consistency violation: watch. n2 crashed"]);
+  const differing = { ...result("linearizable", "invalid"), findings: [{ deviation: "later-txn-headers" }] };
+  const crashFirst = combine({ ...fine, crashed: ["n2"], checks: [differing] });
+  deepEqual([crashFirst.exitCode, crashFirst.headline], [2, "n2 crashed. Consistency violation: linearizable"]);
   const why = combine({ ...fine, crashed: ["n2", "n3"], crashReasons: ["disk full", "disk full"] });
   deepEqual([why.headline, why.crashReasons], ["n2, n3 crashed (disk full)", ["disk full"]]);
   const leaky = combine({

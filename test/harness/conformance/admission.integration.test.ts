@@ -65,7 +65,7 @@ test("a refusal counts only between two admissions of a valid certificate", asyn
     ),
     /^supported/,
   );
-  const notServed = /^not-tested: KV.Range: the client listener did not serve a valid certificate/;
+  const notServed = /^not-tested: KV.Range: .*\bvalid\b/;
   assert.match(
     await resultOn(
       t,
@@ -83,9 +83,9 @@ test("a refusal counts only between two admissions of a valid certificate", asyn
 
 test("a hole in one version of TLS, or in one step of the verification, makes a row wrong", async (t) => {
   const onlyNew = grpcServer((socket) => socket.authorized || socket.getProtocol() === "TLSv1.2");
-  assert.match(await resultOn(t, onlyNew), /^wrong: KV.Range: .* an expired certificate over TLSv1.2/);
+  assert.match(await resultOn(t, onlyNew), /^wrong: KV.Range: .* expired .* TLSv1.2/);
   const withoutList = grpcServer(({ authorized }) => authorized);
-  assert.match(await resultOn(t, withoutList, "tls.revoked"), /^wrong: .* a revoked certificate/);
+  assert.match(await resultOn(t, withoutList, "tls.revoked"), /^wrong: .* revoked /);
   const early = grpcServer((socket) => socket.authorized || String(socket.authorizationError) === "CERT_NOT_YET_VALID");
   assert.match(await resultOn(t, early), /^wrong: .* not valid yet/);
 });

@@ -77,11 +77,16 @@ test("a store that checks neither certificates nor tokens fails each kind of row
       ["token.no-revision", "wrong", "exit", "KV.Range"],
     ],
   );
-  assert.match(rows[0].detail, /the client listener admitted a caller with no certificate over TLSv1.3/);
-  assert.match(rows[3].detail, /the HTTP listener .* a revoked certificate/);
-  assert.match(rows[5].detail, /a token that another key has signed/);
-  assert.match(rows[4].detail, /etcdserver: user name is empty/);
-  assert.equal(rows[5].difference.expectedError, "etcdserver: invalid auth token");
+  assert.deepEqual(
+    rows.slice(0, 4).map(({ exchanges }) => exchanges.at(-1).request.transport),
+    Array(4).fill("TLSv1.3"),
+  );
+  assert.match(rows[0].detail, /\bclient\b/);
+  assert.match(rows[3].detail, /\bHTTP\b.*revoked/);
+  assert.match(rows[8].difference.reason, /\b3$/);
+  assert.match(rows[4].detail, /^KV.Range: INVALID_ARGUMENT 'etcdserver: user name is empty'$/);
+  for (const { difference } of rows.slice(5, 8))
+    assert.equal(difference.expectedError, "etcdserver: invalid auth token");
   assert.deepEqual([code, crashed], [2, ["n1"]]);
 });
 

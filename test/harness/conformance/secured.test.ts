@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ROWS } from "../../../src/harness/conformance/catalogue.ts";
+import { evidenceOfNames } from "../../../src/harness/conformance/conformance.ts";
 import type { Difference } from "../../../src/harness/conformance/result.ts";
 import { whyInapplicable, whySecuresLess } from "../../../src/harness/conformance/secured.ts";
 import { resultOf, unexplainedCrashes } from "../../../src/harness/conformance/verdict.ts";
@@ -40,7 +41,10 @@ test("the arguments that only the previous file has are named", () => {
   const own = target("workloads/targets/kine.yaml");
   assert.equal(whySecuresLess(target("kine"), own), null);
   const reason = whySecuresLess(target("workloads/targets/grpc-proxy.yaml"), own);
-  assert.match(`${reason}`, /gives up the arguments for JSON Web Tokens and a revocation list$/);
+  assert.match(
+    `${reason}`,
+    /kine\.yaml promises less than \S+grpc-proxy\.yaml: it gives up the arguments for JSON Web Tokens and a revocation list$/,
+  );
 });
 
 test("an exit is a crash unless it is the known bug itself", () => {
@@ -54,4 +58,12 @@ test("a row does not apply to a target file that lacks its arguments", () => {
   const plan = { target: TARGET_FILE.parse("workloads/targets/kine.yaml") };
   const row = ROWS.find(({ id }) => id === "token.expired");
   assert.equal(whyInapplicable(row, plan, []), "the target file has no argumentsFor.jwt");
+});
+
+test("a name under --only to which no row applies is not tested", () => {
+  const target = { target: "t", rows: [{ id: "range.key" }], inapplicable: [{ id: "tls.expired", reason: "no TLS" }] };
+  assert.deepEqual(
+    evidenceOfNames(target, { only: ["range.key", "tls"], rows: ROWS }).map(({ summary }) => summary),
+    ["tls on t is not tested: no TLS"],
+  );
 });
