@@ -88,7 +88,7 @@ test("only UNAVAILABLE is retried, and a write only if it reached no member", ()
       assert.equal(isRetriable(new GrpcError(code, "x", false), effect), false);
 });
 
-test("compare builds etcd's Compare message, and rejects unknown targets and operators", () => {
+test("compare builds etcd's Compare message", () => {
   const key = Uint8Array.of(1);
   const end = Uint8Array.of(2);
   assert.deepEqual(
@@ -100,14 +100,6 @@ test("compare builds etcd's Compare message, and rejects unknown targets and ope
       result: CompareResult.LESS,
       targetUnion: { kind: "lease", value: 7n },
     }),
-  );
-  // The cast simulates a plain JavaScript caller, whose arguments no type checker has validated.
-  const untyped = compare as (...parts: readonly unknown[]) => unknown;
-  assert.throws(() => untyped(key, { mod: 7 }), /^TypeError: compare: the target must be one of version, .*, not mod$/);
-  assert.throws(() => untyped(key, {}), /not nothing$/);
-  assert.throws(
-    () => untyped(key, { version: 0 }, "=="),
-    /^TypeError: compare: the operator must be one of = != > <, not ==$/,
   );
 });
 

@@ -341,6 +341,6 @@ test("keepAlive takes an ID in every form that requests take, and rejects others
     new Promise((resolve, lost) => client.lease.keepAlive(id, { renewed: (response) => resolve(response.id), lost }));
   assert.equal(await renewedId("12" as never), 12n);
   assert.equal(await renewedId(2n ** 64n - 1n), -1n);
-  assert.throws(() => client.lease.keepAlive(12 as never, { lost() {} }), /keepAlive: id must be a bigint/);
-  await assert.rejects(client.lease.keepAliveOnce(12 as never), /keepAliveOnce: id must be a bigint/);
+  assert.throws(() => client.lease.keepAlive(12 as never, { lost() {} }), /keepAlive: id .*bigint/);
+  await assert.rejects(client.lease.keepAliveOnce(12 as never), /keepAliveOnce: id .*bigint/);
 });

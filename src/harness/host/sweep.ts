@@ -49,7 +49,7 @@ function foldersIn(parent: string, depth: number): readonly string[] {
   }
 }
 
-async function sweepRun(runDir: string, registry: RegistryFile): Promise<string> {
+export async function sweepRun(runDir: string, registry: RegistryFile): Promise<string> {
   const leftOver = registry.processes.filter(isRunning);
   for (const child of registry.processes) killTree(child, registry.harness);
   if (!(await allGone(leftOver))) throw new Error(`${names(leftOver)} could not be stopped`);

@@ -254,7 +254,7 @@ async function ownName(mutant: string | null, context: ResolveContext): Promise<
  * Finds the server in a built checkout or in `node_modules/faultline`. Runs it once with `--version`, so that a missing
  * dependency is reported before the run. Rejects with `TargetError`.
  */
-async function findInPackage(directory: string, context: ResolveContext): Promise<FoundPackage> {
+export async function findInPackage(directory: string, context: ResolveContext): Promise<FoundPackage> {
   const root = resolveUserPath(directory, context.environment);
   checkPackage(root);
   const main = join(root, "dist", "src", "etcd", "main.js");

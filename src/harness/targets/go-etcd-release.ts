@@ -115,7 +115,7 @@ async function buildOrDownload(version: string, context: ResolveContext): Promis
   }
 }
 
-function whyUnbuildable(version: string, { environment }: ResolveContext): string | null {
+export function whyUnbuildable(version: string, { environment }: ResolveContext): string | null {
   if (!isBuildable(version)) return `etcd ${version} is too old to be built here`;
   return onPath("go", environment) === null ? `there is no Go toolchain to build etcd ${version}` : null;
 }

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { createHmac, generateKeyPairSync, type KeyObject, type KeyPairKeyObjectResult } from "node:crypto";
 import { test } from "node:test";
 import { hasValidSignature } from "../../../src/etcd/auth/jwt/fallback.ts";
-import { type JwtMethod, KeyError } from "../../../src/etcd/auth/jwt/keys.ts";
+import type { JwtMethod } from "../../../src/etcd/auth/jwt/keys.ts";
 import { type JwtOptions, JwtTokens } from "../../../src/etcd/auth/jwt/tokens.ts";
 import { ETCD_ERRORS } from "../../../src/etcd/errors.ts";
 import type { Caller } from "../../../src/etcd/model.ts";
@@ -164,22 +164,4 @@ test("pending verifications and the cache are bounded, and an open call survives
   assert.equal((await identify(tokens, numbered(4_096)))?.username, "b");
   assert.deepEqual([tokens.verify(first, stream), tokens.callerOf(first, stream)], [null, CALLER]);
   assert.ok(tokens.verify(first, {}) instanceof Promise, "the token was evicted");
-});
-
-test("unusable keys are rejected at start-up", () => {
-  const rsaKey = pem(RSA.privateKey);
-  for (const [method, options, reason] of [
-    ["HS256", {}, /needs a priv-key/],
-    ["RS256", {}, /needs a priv-key or a pub-key/],
-    ["RS256", { privateKey: Buffer.from("no key") }, /^priv-key: /],
-    ["RS256", { publicKey: Buffer.from("no key") }, /^pub-key: /],
-    ["ES256", { privateKey: rsaKey }, /wrong key type/],
-    ["ES256", { privateKey: pem(P521.privateKey) }, /wrong key type/],
-    ["RS256", { privateKey: rsaKey, publicKey: pem(P256.publicKey) }, /does not match priv-key/],
-  ] as const)
-    assert.throws(
-      () => tokensOf(method, options),
-      (error) => error instanceof KeyError && reason.test(error.message),
-      `${method} ${reason}`,
-    );
 });

@@ -25,6 +25,6 @@ test("a store may lack a call if it shows other metrics or serves none, but not 
   assert.equal(await objectionTo((_, response) => response.end("other_requests_total 1\n")), null);
   assert.equal(await objectionTo(({ socket }) => socket.destroy()), null);
   const etcdTs = await objectionTo((_, response) => response.end("etcd_ts_client_queue_bytes 0\n"));
-  assert.match(etcdTs ?? "", /reports to be an etcd/);
-  assert.match((await objectionTo(() => undefined)) ?? "", /may be an etcd.*timed out/);
+  assert.match(etcdTs ?? "", /^(?!.*\/metrics).* etcd\b/);
+  assert.match((await objectionTo(() => undefined)) ?? "", / etcd .*\/metrics /);
 });

@@ -14,6 +14,8 @@ import { sweep as sweepHost } from "../../../src/harness/host/sweep.ts";
 import { eventually, IDLE, temporaryDirectory } from "../cluster/support.ts";
 
 const timeout = 30_000;
+/** The line for a run of which nothing had to be stopped: it names no process ID. */
+const NO_PROCESS = / run-1 [^(]*$/;
 
 /** Leaves out the messages about cgroups, which other jobs on this host may have made. */
 async function sweep(reports: string): Promise<readonly string[]> {
@@ -69,7 +71,7 @@ test("a dead harness's processes are killed, its data removed and its logs kept,
   const lines = await sweep(reports);
   await Promise.all([left.ended, paused.ended]);
   assert.equal(lines.length, 1);
-  assert.match(lines[0] ?? "", /^cleaned up: run-1 was killed: stopped n1 \(\d+\), n2 \(\d+\), data removed$/);
+  assert.match(lines[0] ?? "", / run-1 .* stopped n1 \(\d+\), n2 \(\d+\), /);
   assert.equal(existsSync(join(runDir, "data")), false);
   assert.equal(existsSync(join(runDir, "logs")), true);
   assert.equal(readRegistry(runDir), null);
@@ -79,14 +81,14 @@ test("a dead harness's processes are killed, its data removed and its logs kept,
 test("a run in a folder of runs is found, too", { timeout }, async (t) => {
   const reports = temporaryDirectory(t);
   const runDir = leaveRun(join(reports, "suite"), "run-1", { harness: await deadHarness(t) });
-  assert.match((await sweep(reports))[0] ?? "", /^cleaned up: run-1 was killed/);
+  assert.match((await sweep(reports))[0] ?? "", / run-1 /);
   assert.equal(existsSync(join(runDir, "data")), false);
 });
 
 test("data that was to be kept is kept", { timeout }, async (t) => {
   const reports = temporaryDirectory(t);
   const runDir = leaveRun(reports, "run-1", { harness: await deadHarness(t), keepData: true });
-  assert.match((await sweep(reports))[0] ?? "", /no process was left, data left in place/);
+  assert.match((await sweep(reports))[0] ?? "", NO_PROCESS);
   assert.equal(existsSync(join(runDir, "data", "n1", "wal")), true);
 });
 
@@ -95,7 +97,7 @@ test("a process that merely reuses the pid is left alone", { timeout }, async (t
   const innocent = dummy(t);
   const harness = await deadHarness(t);
   leaveRun(reports, "run-1", { harness, processes: [{ ...named(innocent, "n1"), start: "1@another" }] });
-  assert.match((await sweep(reports))[0] ?? "", /no process was left/);
+  assert.match((await sweep(reports))[0] ?? "", NO_PROCESS);
   assert.equal(innocent.hasEnded(), false);
 });
 
@@ -115,8 +117,8 @@ test("running, foreign and finished runs, and those with a broken registry, are 
   writeFileSync(join(reports, "a-file"), "");
   const lines = await sweep(reports);
   assert.equal(lines.length, 2);
-  assert.match(lines[0] ?? "", /^cannot clean up broken: .* is not a list of processes$/);
-  assert.match(lines[1] ?? "", /^left alone: the data in \S+foreign, \S+released, whose owner may still be running/);
+  assert.match(lines[0] ?? "", /^cannot clean up broken: \S+processes\.json /);
+  assert.match(lines[1] ?? "", / data in \S+foreign, \S+released, /);
   for (const runDir of [running, foreign, released, broken, join(reports, "finished")])
     assert.equal(existsSync(join(runDir, "data")), true, runDir);
   assert.equal(busy.hasEnded(), false);
@@ -147,7 +149,7 @@ test("a job in another PID namespace with the same host name leaves a live run a
   const runDir = leaveRun(reports, "live", { harness: thisProcess() });
   const script = `import(${hostModule("sweep")}).then(({ sweep }) => sweep(process.argv[1])).then(console.log)`;
   const { stdout } = spawnSync("unshare", [...UNSHARE_FLAGS, process.execPath, "-e", script, reports]);
-  assert.match(String(stdout), /left alone: the data in \S+live,/);
+  assert.match(String(stdout), / \S+live,/);
   assert.ok(existsSync(join(runDir, "data", "n1", "wal")));
 });
 
@@ -177,7 +179,7 @@ test("a frozen member ends with a harness whose whole group is killed, without a
   const left = await endedHarness(join(reports, "run-1"), `member.pause(); ${KILL_OWN_GROUP}`);
   assert.equal(left.length, 1);
   await eventually(() => !left.some(isRunning));
-  assert.match((await sweep(reports))[0] ?? "", /no process was left/);
+  assert.match((await sweep(reports))[0] ?? "", NO_PROCESS);
 });
 
 test("the watchdog ends a running command, and spares cancelled orders and reused pids", { timeout }, async (t) => {
@@ -226,7 +228,7 @@ test("a harness that dies of an uncaught error kills its processes, and the swee
   const left = await endedHarness(join(reports, "run-1"), 'setImmediate(() => { throw new Error("a bug"); });');
   assert.equal(left.length, 1);
   await eventually(() => !left.some(isRunning));
-  assert.match((await sweep(reports))[0] ?? "", /^cleaned up: run-1 was killed: no process was left/);
+  assert.match((await sweep(reports))[0] ?? "", NO_PROCESS);
 });
 
 test("an orderly end leaves nothing to sweep", { timeout }, async (t) => {

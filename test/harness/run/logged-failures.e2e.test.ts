@@ -44,7 +44,7 @@ for (const [layout, settings] of Object.entries({ whole: {}, epochs: { epochs: {
     const out = join(FOLDER, layout);
     const run = await faultline("run", plan, "--target", store(), "--trust", "--out", out);
     equal(run.code, 1, run.stdout + run.stderr);
-    match(run.stdout, /n1 .*data race between main/);
+    match(run.stdout, /n1 .*data race .*main/);
     const folder = join(out, readdirSync(out).find((name) => name.includes(layout)) as string);
     match(readFileSync(join(folder, "report.html"), "utf8"), /Previous write at 0x/);
     const { members, mismatches } = readEvents(folder).find(({ kind }) => kind === "health-probed");
@@ -77,7 +77,7 @@ for (const command of [
 
 test("a logged failure rejects the stop of a cluster without a report", async () => {
   const cluster = await launchCluster({ target: store(), out: join(FOLDER, "library") });
-  await rejects(cluster.stop(), /n1 .*data race between main/);
+  await rejects(cluster.stop(), /n1 .*data race .*main/);
   match(readFileSync(join(cluster.folder, "logs", "n1.log"), "utf8"), /DATA RACE/);
 });
 

@@ -5,7 +5,9 @@ import { canReplace } from "../../../src/harness/metrics/trends/successions.ts";
 import { formatTarget, parseTarget, whyNotTarget } from "../../../src/harness/plan/target.ts";
 import { TARGET_KINDS } from "../../../src/harness/targets/catalogue.ts";
 import { GO_ETCD } from "../../../src/harness/targets/go-etcd.ts";
+import { findEtcdImage } from "../../../src/harness/targets/go-etcd-image.ts";
 import { describeTarget } from "../../../src/harness/targets/resolve.ts";
+import { sameBuildText } from "../../../src/harness/targets/same-build.ts";
 
 const DIGEST = `sha256:${"ab".repeat(32)}`;
 
@@ -43,4 +45,26 @@ test("an image's flags are those of its version, which is asked for only with co
     (await GO_ETCD.flagSupport(GO_ETCD.parse("etcd@image:a"), { readImage }, mayRun))("--snapshot-catchup-entries=1");
   assert.deepEqual([await accepts(false), read], [false, []]);
   assert.deepEqual([await accepts(true), read], [true, ["a"]]);
+});
+
+test("an image that does not hold Go etcd in the official layout is refused", async () => {
+  for (const [reference, output, message] of [
+    ["a:1", null, "a:1 has no /usr/local/bin/etcd: it needs the layout of etcd's official images"],
+    ["a:2", "hello\n", "/usr/local/bin/etcd in a:2 does not report an etcd version"],
+    [
+      "a:3",
+      "etcd Version: 3.7.1\nAPI Version: 3.7.0\nNode Version: v26.0.0\n",
+      "a:3 holds etcd-ts, not Go etcd: name it as ts@image:a:3",
+    ],
+  ])
+    await assert.rejects(
+      findEtcdImage({ reference }, async () => ({ outputOf: async () => output })),
+      { message },
+    );
+});
+
+test("a comparison of a build with itself names both sides", () => {
+  const consequence = "with the same settings, so no change can be found";
+  assert.equal(sameBuildText("a:last", "a:tonight"), `a:tonight is the same build as a:last, ${consequence}`);
+  assert.equal(sameBuildText("a:last", "a:last"), `Both sides are a:last, ${consequence}`);
 });

@@ -81,7 +81,7 @@ test("a module's vendor folder is built, and one that Go does not use is reporte
   assert.equal(await builtRaft(), "patched");
   assert.doesNotMatch(messages.join(), /warning/);
   repository.write({ "server/go.mod": SERVER_MANIFEST.replace("v1.0.0", "v1.1.0") });
-  await assert.rejects(builtRaft(), /the build failed: inconsistent vendoring$/);
+  await assert.rejects(builtRaft(), /: inconsistent vendoring$/);
   assert.equal(await builtRaft({ GOFLAGS: "-mod=mod" }), "stock");
   assert.match(messages.join(), /warning: Go does not use server\/vendor\/ for the server/);
 });

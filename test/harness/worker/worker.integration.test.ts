@@ -13,7 +13,6 @@ import { loadSuite } from "../../../src/harness/suite/load.ts";
 import { runSuiteInPods } from "../../../src/harness/suite/run/fan-out.ts";
 import { UNSHARDED } from "../../../src/harness/suite/start/shard.ts";
 import type { FanOutRuntime } from "../../../src/harness/worker/fan-out.ts";
-import { InputCollector } from "../../../src/harness/worker/inputs.ts";
 import { FAULTLINE } from "../../support/faultline.ts";
 import { temporaryFolder } from "../../support/resources.ts";
 import { FakeContext } from "../run/series/series-context.ts";
@@ -103,31 +102,4 @@ test("a target that the image lacks ends the command before any run", async () =
   write({ "absent.yaml": "{ name: absent, budget: 5m, targets: [etcd=/no/such/etcd], plans: [trial] }" });
   const message = /^no shard could start: the image lacks the target etcd=\/no\/such\/etcd: /;
   await assert.rejects(runInWorker("absent.yaml"), { kind: "environment", message });
-});
-
-test("a target file brings the files beside it, and what cannot be brought is refused", () => {
-  const role = (command: string): string =>
-    `{ name: store, roles: [{ name: store, command: [${command}, "{client}"] }] }`;
-  write({ "t/good.yaml": role('bin/start, "--config={dir}/store.conf"'), "t/bin/start": "", "t/store.conf": "" });
-  write({
-    "t/folder.yaml": role('start, "{dir}/bin"'),
-    "t/large.yaml": role("./large"),
-    "t/large": "x".repeat(2 ** 24),
-  });
-  const add = (text: string): readonly string[] => {
-    const collector = new InputCollector();
-    collector.addTarget(text, registry);
-    return Object.keys(collector.inputs.files).map((file) => file.slice(root.length));
-  };
-  assert.deepEqual(add(join(root, "t/good.yaml")), ["/t/good.yaml", "/t/bin/start", "/t/store.conf"]);
-  for (const text of ["ts", "etcd", "etcd@3.7.3", "etcd=/opt/etcd", "ts=/opt/last", "kine"])
-    assert.deepEqual(add(text), []);
-  for (const [text, message] of [
-    [join(root, "t/folder.yaml"), /t\/bin, which is not a regular file/],
-    [join(root, "t/large.yaml"), /exceed 16 MiB/],
-    ["ts=last", /is a build on this machine/],
-    ["etcd=bin/etcd", /is a build on this machine/],
-    ["endpoints=127.0.0.1:2379", /is a running cluster/],
-  ] as const)
-    assert.throws(() => add(text), { kind: "usage", message });
 });

@@ -26,7 +26,7 @@ test("a sweep removes what a dead owner left, and nothing whose owner is in doub
   const dead = await leaveVolume("dead", { start: "1@earlier" });
   const doubtful = await leaveVolume("doubtful", { start: "1@earlier", scope: "another", machine: "another" });
   t.after(() => doubtful.remove());
-  assert.match((await sweepEngine(engine)).join("\n"), /^left alone: the containers of .*doubtful \(label /m);
+  assert.match((await sweepEngine(engine)).join("\n"), /containers .*doubtful \(label /);
   await assert.rejects(dead.inspect(), { statusCode: 404 });
   await doubtful.inspect();
   await foreign.inspect();

@@ -11,7 +11,9 @@ import { packTar } from "../../../src/harness/runtimes/docker/images/tar.ts";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import { TARGET_KINDS } from "../../../src/harness/targets/catalogue.ts";
 import { GO_ETCD } from "../../../src/harness/targets/go-etcd.ts";
+import { sameBuildText } from "../../../src/harness/targets/same-build.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
+import { ANY, patternOf } from "../../support/shown.ts";
 import { clustersOf, engineFor, timeout } from "./support.ts";
 
 const context = { environment: process.env, log: () => undefined, signal: new AbortController().signal };
@@ -76,8 +78,8 @@ test("an image that is missing, has another layout or does not run is an error",
   if (engine === null) return;
   for (const [reference, message] of [
     [`${REPOSITORY}:absent`, /absent is not in the Docker engine and cannot be pulled$/],
-    [await scriptImage(t, engine, "empty", null), /empty has no \/usr\/local\/bin\/etcd: it needs the layout/],
-    [await scriptImage(t, engine, "other", "echo hello"), /other does not report an etcd version$/],
+    [await scriptImage(t, engine, "empty", null), /empty .* \/usr\/local\/bin\/etcd: /],
+    [await scriptImage(t, engine, "other", "echo hello"), /\/usr\/local\/bin\/etcd .*other /],
     [await scriptImage(t, engine, "broken", "echo no CPU >&2; exit 3"), /broken exits with code 3: no CPU$/],
   ] as const)
     await assert.rejects(find(reference), message);
@@ -108,7 +110,7 @@ test("a suite upgrades from one image to another, and notices that both hold one
   const { code, stdout, stderr } = await faultline("suite", suite, ...builds, "--seed", "1", "--out", place.reports);
   assert.equal(code, 0, stderr + stdout);
   const [{ evidence }] = readSuiteHistory(place.reports).suiteRuns[0].runs;
-  assert.ok(evidence.some(({ summary }) => /tonight is the same build as \S+last, with the same/.test(summary)));
+  assert.ok(evidence.some(({ summary }) => patternOf(sameBuildText(`${ANY}last`, "tonight")).test(summary)));
 });
 
 test("an image of etcd-ts is tested as what it starts, and is not taken for Go etcd", { timeout }, async (t) => {
@@ -123,5 +125,5 @@ test("an image of etcd-ts is tested as what it starts, and is not taken for Go e
   assert.match(failed.stdout, /FAIL .*linearizable/);
   const refused = await place.run("--target", `etcd@image:${mutant}`, "--runtime", "docker").ended;
   assert.equal(refused.code, 69, refused.stderr);
-  assert.match(refused.stderr, /mutant holds etcd-ts, not Go etcd: name it as ts@image:\S+:mutant\n/);
+  assert.match(refused.stderr, /mutant .* ts@image:\S+:mutant\n/);
 });

@@ -66,5 +66,5 @@ test("a member that alone bypasses the proxies leaves the faults on its links un
     unproven.map(({ fault }) => fault),
     ["avoided"],
   );
-  assert.match(unproven[0].reason, /n1 is connected to n2 directly/);
+  assert.match(unproven[0].reason, /\bn1 .* n2 /);
 });

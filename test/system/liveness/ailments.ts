@@ -4,6 +4,7 @@ import { Election } from "../../../src/etcd/raft/election.ts";
 import { Replication } from "../../../src/etcd/raft/replication.ts";
 import { GrpcConnection } from "../../../src/grpc/connection.ts";
 import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
+import { quorumText } from "../../../src/harness/checks/liveness/texts.ts";
 import { KV, Lease, Lock, Watch } from "../../../src/proto/gen/rpc.ts";
 import { AilingServer, type Route, WRITES } from "./ailing-server.ts";
 
@@ -20,6 +21,13 @@ const BROKEN = new GrpcError(StatusCode.INTERNAL, "broken on purpose");
 const NO_LEADER = new GrpcError(StatusCode.UNAVAILABLE, "etcdserver: no leader");
 const TOO_MANY = new GrpcError(StatusCode.RESOURCE_EXHAUSTED, "etcdserver: too many requests");
 const RESET = new GrpcError(StatusCode.UNAVAILABLE, "the stream was reset");
+
+/** Says that a rule was broken while a fault excused a member. */
+const ON_QUORUM = RegExp.escape(quorumText([]));
+/** The share of failed requests. */
+const SHARE = String.raw`\d %`;
+/** The TTL of a lease that has outlived it. */
+const OUTLIVED_TTL = String.raw`\(TTL \d+ s,`;
 
 const MEMBERS = 3;
 const LONG_LIST_KEYS = 80;
@@ -56,7 +64,7 @@ const AFTER_AN_ELECTION = {
   },
   "long-lists-fail": {
     plan: "failover",
-    cause: /-page \(kubernetes\) requests .*broken on purpose/,
+    cause: /-page \(kubernetes\) .*broken on purpose/,
     install(server) {
       server.onUnary([KV.Range], (request, proceed) =>
         server.elections > 0 && request.limit >= LONG_LIST_KEYS ? Promise.reject(BROKEN) : proceed(),
@@ -74,7 +82,7 @@ const AFTER_AN_ELECTION = {
   /** Only leases without keys are affected, because a lock that is never released would give the store away. */
   "old-leases-immortal": {
     plan: "failover",
-    cause: /did not expire/,
+    cause: new RegExp(OUTLIVED_TTL),
     install(server) {
       const isOld = trackOldLeases(server);
       server.mayExpire = (id) => !isOld(id) || server.member.leases.keysOf(id).length > 0;
@@ -98,7 +106,7 @@ const WHILE_A_MEMBER_IS_AWAY = {
   /** A candidate waits for the vote of every member. */
   "no-failover": {
     plan: "failover",
-    cause: /requests failed .*on the quorum that remained/,
+    cause: new RegExp(`${SHARE} .*${ON_QUORUM}`),
     install() {
       const voters = new Set<bigint>();
       const { record, restart } = Election.prototype;
@@ -115,7 +123,7 @@ const WHILE_A_MEMBER_IS_AWAY = {
   /** Linearizable reads wait for every member. */
   "reads-need-all": {
     plan: "failover",
-    cause: /requests failed .*on the quorum that remained/,
+    cause: new RegExp(`${SHARE} .*${ON_QUORUM}`),
     install(server) {
       server.onUnary([KV.Range], ({ serializable }, proceed) =>
         serializable ? proceed() : allPresent(server).then(proceed),
@@ -125,7 +133,7 @@ const WHILE_A_MEMBER_IS_AWAY = {
   /** The failover works, but after 18 s the entries that are kept for the lost member fill a buffer. */
   "backlog-fills": {
     plan: "failover",
-    cause: /on the quorum that remained .*too many requests/,
+    cause: new RegExp(`${ON_QUORUM}.*too many requests`),
     install(server) {
       server.onUnary(WRITES, (_, proceed) => (server.peerSilenceMs > 18_000 ? Promise.reject(TOO_MANY) : proceed()));
     },
@@ -133,7 +141,7 @@ const WHILE_A_MEMBER_IS_AWAY = {
   /** The remaining follower still forwards keepalives to the lost leader. The new leader keeps the leases alive. */
   "stale-forwarding": {
     plan: "failover",
-    cause: /lease-keepalive .*on the quorum that remained/,
+    cause: new RegExp(`lease-keepalive .*${ON_QUORUM}`),
     install(server) {
       server.failStreams(Lease.LeaseKeepAlive, () =>
         server.isPeerAway && server.member.status.role !== "leader" ? NO_LEADER : null,
@@ -143,12 +151,12 @@ const WHILE_A_MEMBER_IS_AWAY = {
   /** Watch events are withheld until every member has them. */
   "watches-need-all": {
     plan: "failover",
-    cause: /watch.*on the quorum that remained/,
+    cause: new RegExp(`watch.*${ON_QUORUM}`),
     install: (server) => server.onStream(Watch.Watch, (stream) => holdResponses(stream, () => server.isPeerAway)),
   },
   "expiry-needs-all": {
     plan: "failover",
-    cause: /did not expire .*on the quorum that remained/,
+    cause: new RegExp(`${OUTLIVED_TTL} .*${ON_QUORUM}`),
     install(server) {
       server.mayExpire = () => !server.isPeerAway;
     },
@@ -156,7 +164,7 @@ const WHILE_A_MEMBER_IS_AWAY = {
   /** A Lock call does not even join the wait queue. It has no deadline, so no request fails. */
   "locks-need-all": {
     plan: "failover",
-    cause: /did not answer the lock call .*on the quorum that remained/,
+    cause: new RegExp(` lock call .*${ON_QUORUM}`),
     install: (server) => server.onUnary([Lock.Lock], (_, proceed) => allPresent(server).then(proceed)),
   },
   /** Each write waits for the lost member, but not for as long as the clients' deadline. */
@@ -172,7 +180,7 @@ const UNDER_A_NETWORK_FAULT = {
   /** A leader that hears no peer stays in office, and keeps the connections on which its heartbeats leave. */
   "never-steps-down": {
     plan: "test/system/liveness/deaf-leader.yaml",
-    cause: /no write succeeded .*although a majority was connected/,
+    cause: /\([\d,]+ writes to n\d/,
     install() {
       Replication.prototype.takeQuorumActive = () => true;
       GrpcConnection.prototype.takeReceived = () => true;
@@ -200,7 +208,7 @@ const OTHERS = {
   /** A member that was isolated refuses KV requests for 22 s after it has found the leader again. */
   "slow-rejoin": {
     plan: "failover",
-    cause: /failed in after-partition-leader .*no leader/,
+    cause: / after-partition-leader .*no leader/,
     install(server) {
       let ledAtMs = Number.POSITIVE_INFINITY;
       let refusesUntilMs = 0;

@@ -47,7 +47,7 @@ export function lagReport(history: AppHistory): LagReport {
 }
 
 /** The check limits only the lag outside faults, which alone would pass for the longest of the run. */
-function summaryOf(outsideNs: number, records: AppHistory["records"]): string {
+export function summaryOf(outsideNs: number, records: AppHistory["records"]): string {
   const longestNs = recordsOfKind(records, "lag-measured")
     .flatMap(({ lags }) => lags)
     .reduce((longest, lag) => Math.max(longest, lengthNs(lag)), 0);

@@ -96,7 +96,7 @@ export async function timeOperations(
   return tookNs;
 }
 
-function memoryEvidence(directory: string, filesystem: string): readonly Evidence[] {
+export function memoryEvidence(directory: string, filesystem: string): readonly Evidence[] {
   if (!isInMemory(filesystem)) return [];
   const summary = `No disk was tested: ${directory} is on ${filesystem}, a file system in memory, where syncs cost nothing and a reboot loses the data`;
   const advice = "Pass a directory on the disk that will hold etcd's data.";

@@ -70,7 +70,7 @@ function linearizable(history: KeyedHistory, initial: string | null, budget: Bud
   );
 }
 
-function checkKeys(history: KeyedHistory, initial: string | null, budget: Budget): KeysResult {
+export function checkKeys(history: KeyedHistory, initial: string | null, budget: Budget): KeysResult {
   if (history.model === "register") return checkRegisters(history.keys, initial, budget);
   if (history.model === "versioned-register") {
     const assumption = "Assumes that every key starts empty, at version 0.";

@@ -82,7 +82,7 @@ export const UPGRADE: BuiltInFault<Upgrade> = {
   },
 };
 
-function descriptionOf(
+export function descriptionOf(
   { to, rollback }: Upgrade,
   order: readonly string[] | null,
   awaited: string | undefined,

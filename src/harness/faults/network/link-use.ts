@@ -58,7 +58,7 @@ export async function watchLinkUse(links: readonly DirectedLink[], context: Cont
  * Detects a bypass by only some members. The counters cannot: in a correct store, one member of each pair may do all
  * the dialling. A connection carries data both ways, whichever end has dialled.
  */
-async function whyAvoided(links: readonly DirectedLink[], cluster: LaunchedCluster): Promise<string | null> {
+export async function whyAvoided(links: readonly DirectedLink[], cluster: LaunchedCluster): Promise<string | null> {
   if (links.length === 0) return null;
   const isAffected = (from: string, to: string): boolean => links.some((link) => link.from === from && link.to === to);
   const connections = (await cluster.directConnections?.()) ?? [];

@@ -93,7 +93,7 @@ function isDecodable(text: string): boolean {
   }
 }
 
-function unreachable(url: URL, proxy: URL | null, error: NodeJS.ErrnoException): TargetError {
+export function unreachable(url: URL, proxy: URL | null, error: NodeJS.ErrnoException): TargetError {
   const code = codeOf(error) ?? "";
   const through = proxy === null ? "" : ` through the proxy ${proxy.host}`;
   const problem = `cannot reach ${url.origin}${through} (${code || error.message.split("\n", 1)[0]})`;

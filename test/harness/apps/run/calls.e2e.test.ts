@@ -38,7 +38,7 @@ test("thresholds on calls and views fail a run, and its folder gives the same re
   const { code, stdout, stderr } = await workspace.run("--trust", "--verbose").ended;
   equal(code, 1, stdout + stderr);
   match(stdout, /^ *request +ok\/s +errors +timeouts +outage .* view lag$/m);
-  match(stdout, /longest lag [\d.]+ s \(.* outside faults and their recovery\)/);
+  match(stdout, / lag [\d.]+ s \(.*\)/);
   match(stdout.replaceAll(/\s+/g, " "), /calls of request \(.*\) failed.*: (all|\d+) timed out/);
   const [folder = ""] = workspace.runs();
   const { thresholds } = readVerdict(folder);

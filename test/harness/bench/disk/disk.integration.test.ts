@@ -20,7 +20,7 @@ test("tmpfs is inconclusive, and only the benchmark's own files are removed", as
   const folder = folderIn(t, "/dev/shm");
   const { outcome, tests, writtenBytes } = await benchmarkDisk(folder, 60_000, new FakeContext());
   assert.deepEqual([outcome.status, ...tests.map(({ latency }) => latency.count)], ["INCONCLUSIVE", 10_000, 1000]);
-  assert.match(outcome.reasons[0]?.summary ?? "", /^No disk was tested: .* is on tmpfs, a file system in memory/);
+  assert.match(outcome.reasons[0]?.summary ?? "", / tmpfs\b/);
   assert.ok(writtenBytes > 100e6 && writtenBytes <= 102e6);
   assert.deepEqual(readdirSync(folder), ["mine"]);
 });

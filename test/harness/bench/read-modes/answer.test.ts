@@ -71,6 +71,7 @@ test("a benchmark that uses all cores is told to lighten its load, unless only a
   assert.match(document.next[0].text, /^Run again with more cores, or with a lower `--rate`/);
   const swept = await benchmarkOn({ saturatedPhase: "serializable-90" });
   assert.match(swept.document.headline, ANSWER);
+  assert.equal(rateChart(swept.cluster).spec.encoding.x.title, "offered reads per second");
   const marked = rateChart(swept.cluster).spec.data.values.filter(({ disturbed }) => disturbed);
   assert.deepEqual(
     marked.map(({ mode, rate }) => `${mode} ${rate}`),

@@ -19,9 +19,6 @@ test("Chromium renders the report without errors at a width of 400 pixels, and i
   writeFileSync(page, text);
   await inBrowser(page, { width: 400, dark: false }, async (opened) => {
     await fitsItsWindow(opened);
-    assert.match(
-      String(await opened.evaluate("document.querySelector('.chart path > title').textContent")),
-      /offered reads per second: 500/,
-    );
+    assert.match(String(await opened.evaluate("document.querySelector('.chart path > title').textContent")), /: 500\b/);
   });
 });

@@ -82,7 +82,7 @@ test("a majority that commits nothing under a one-way partition misses the floor
   const [missed, ...others] = evidenceOf({ events: DEAF_LEADER, put: NO_WRITES });
   assert.match(
     missed.summary,
-    /^Liveness failure: no write succeeded for 24\.9 s in f \(12\.0 s to 36\.9 s\).*500 writes to n2, n3/,
+    /^Liveness failure: no write succeeded for 24\.9 s in f \(12\.0 s to 36\.9 s\), although a majority was connected and the recovery time had passed \(500 writes to n2, n3/,
   );
   assert.equal(missed.outages[0].what, ALL_WRITES);
   assert.deepEqual(others, []);

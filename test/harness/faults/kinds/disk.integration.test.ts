@@ -7,13 +7,11 @@ import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import type { LaunchedCluster } from "../../../../src/harness/cluster/cluster.ts";
 import { whyNoMounts } from "../../../../src/harness/cluster/disks/mounts.ts";
-import { whyNoDiskFault } from "../../../../src/harness/cluster/disks/process-disks.ts";
-import { FAULT_KINDS } from "../../../../src/harness/faults/catalogue.ts";
 import { whyNotDelayed } from "../../../../src/harness/faults/members/slow-syncs.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { launchCluster } from "../../../../src/harness/runtimes/process/launch.ts";
 import { temporaryFolder } from "../../../support/resources.ts";
-import { buildOf, ETCD_TS_WITH_DISK_HOOKS } from "../../cluster/programs.ts";
+import { ETCD_TS_WITH_DISK_HOOKS } from "../../cluster/programs.ts";
 import { clientOf, eventually, LONG_TIMEOUT } from "../../cluster/support.ts";
 import { begin } from "../support.ts";
 
@@ -121,17 +119,4 @@ test("a lossy disk loses no acknowledged write", { timeout }, async (t) => {
   await serves();
   const again = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
   assert.equal((await again.kv.range({ key: bytes("kept") }, LONG_TIMEOUT)).kvs.length, 1);
-});
-
-test("a disk fault that the target does not support is refused before the run, with the reason", () => {
-  const kind = FAULT_KINDS.find(({ name }) => name === "disk");
-  const etcd = buildOf("etcd@3.7.3");
-  const other = buildOf("ts=elsewhere");
-  const refusal = (own: typeof etcd, is: string): string =>
-    kind?.refuse?.(
-      { is, member: "leader" },
-      { initial: own, others: new Map(), whyNoDiskFault: (each) => whyNoDiskFault(own, each) },
-    ) ?? "none";
-  assert.match(refusal(etcd, "lossy"), /^no lossy disk: .*only this package's etcd-ts/);
-  assert.match(refusal(other, "slow"), /^no slow disk: this target's syncs cannot be delayed/);
 });

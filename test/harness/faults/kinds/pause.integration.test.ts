@@ -84,10 +84,10 @@ test("a member that is down cannot be paused, and a pause is unproven if the mem
   await eventually(async () => (await verifyAtEnd?.()) === null);
   process.kill(pid, "SIGKILL");
   await eventually(() => cluster.members[1]?.pid === null);
-  assert.equal(await verifyAtEnd?.(), "n2 exited while it was paused");
+  assert.match(await verifyAtEnd?.(), /^n2 /);
   await heal();
   const late = pause(cluster, "leader");
-  await assert.rejects(late.effect, /^Error: n2 is down/);
+  await assert.rejects(late.effect, /^Error: n2 /);
   await late.heal();
 });
 
@@ -102,8 +102,8 @@ test("a pause without effect is unproven", { timeout }, async (t) => {
   const revisions = async (): Promise<Record<string, number>> => ({ n1: 7, n2: 9, n3: 7 });
   const { effect, heal } = pause({ ...cluster, revisions, pause: async () => {} }, "leader");
   const { prove, verifyAtEnd } = await effect;
-  assert.equal(await prove(), "n2 still responds, at revision 9");
-  assert.equal(await verifyAtEnd?.(), "the OS does not report n2 as stopped");
+  assert.match(await prove(), /^n2 .* 9$/);
+  assert.match(await verifyAtEnd?.(), /\bOS .* n2 /);
   await heal();
 });
 

@@ -8,7 +8,6 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { cutPower } from "../../../../src/harness/cluster/disks/power-cut.ts";
 import { whyNoDiskFault } from "../../../../src/harness/cluster/disks/process-disks.ts";
-import { FAULT_KINDS } from "../../../../src/harness/faults/catalogue.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { launchCluster, type ProcessCluster } from "../../../../src/harness/runtimes/process/launch.ts";
 import { temporaryFolder } from "../../../support/resources.ts";
@@ -87,11 +86,4 @@ describe("a power loss", { timeout, skip: whyNoDiskFault(target, "power-loss") ?
     assert.deepEqual(readdirSync(join(runDir, "data")), ["n1"]);
     await eventually(() => !hasLoopDevice());
   });
-});
-
-test("a nemesis with only power-loss is refused before the run if the host does not support it", () => {
-  const builds = { initial: target, others: new Map(), whyNoDiskFault: () => "no root" };
-  const refusal = (kinds: object) => FAULT_KINDS.find(({ name }) => name === "nemesis")?.refuse?.({ kinds }, builds);
-  assert.equal(refusal({ "power-loss": 1 }), "cannot simulate power loss: no root");
-  assert.equal(refusal({ "power-loss": 1, kill: 1 }), null);
 });

@@ -3,9 +3,11 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { descriptionOf } from "../../../../src/harness/faults/kinds/upgrade.ts";
 import { readEvents, readVerdict } from "../../../../src/harness/stored/run-files.ts";
 import { Workspace } from "../../../support/faultline.ts";
 import { nightlyTest } from "../../../support/nightly.ts";
+import { ANY, patternOf } from "../../../support/shown.ts";
 
 const SERVER = new URL("../../../../src/etcd/main.js", import.meta.url);
 const PLAN = `
@@ -75,7 +77,7 @@ test("steps take turns, a replacement leaves only new members, and a rollback re
     drained.map(({ member }) => member),
     ["n3", "n1", "n4", "n2"],
   );
-  assert.match(stderr, /fault step-2: members restarted .*, then rolled back, once step-1 has ended$/m);
+  assert.match(stderr, patternOf(`step-2: ${descriptionOf({ to: ANY, rollback: true }, [], "step-1")}`));
   assert.deepEqual(second.started(), ["n3", "n3", "n4", "n4"]);
   assert.deepEqual(third.started(), ["n3", "n4"]);
 });
@@ -93,12 +95,12 @@ test("a new member that cannot join fails the run with its reason, and no later 
   const { code, stdout, stderr } = await run(place, [{ to: broken.target, by: "replacement" }, { to: "ts" }], [later]);
   assert.equal(code, 1, stderr + stdout);
   assert.match(readVerdict(place.runs()[0]).headline, /n3.*too many learner members/);
-  assert.deepEqual(
-    readEvents(place.runs()[0]).flatMap((event) =>
-      event.kind === "fault-unproven" && event.fault !== "later" ? [event.reason] : [],
-    ),
-    ["n3 crashed while it was joining", "it did not begin, because step-1 has failed"],
+  const unproven = readEvents(place.runs()[0]).filter(
+    ({ kind, fault }) => kind === "fault-unproven" && fault !== "later",
   );
+  assert.equal(unproven.length, 2);
+  assert.equal(unproven[0].reason, "n3 crashed while it was joining");
+  assert.match(unproven[1].reason, /\bstep-1\b/);
 });
 
 test("a flag that the new build refuses is named before the launch, or else when a member does not start", async (t) => {
@@ -116,7 +118,7 @@ test("a flag that the new build refuses is named before the launch, or else when
   writeFileSync(join(place.folder, "early/dist/src/etcd/main.js"), main);
   const early = await run(place, [{ to: target }]);
   assert.equal(early.code, 69, early.stderr + early.stdout);
-  assert.match(early.stderr, /^the members would not start with .*: unknown flag --strict-reconfig-check$/m);
+  assert.match(early.stderr, /: unknown flag --strict-reconfig-check$/m);
   assert.equal(place.runs().length, 1);
 });
 

@@ -42,7 +42,7 @@ for (const [kind, workers] of [...nightlyCases(["etcd", 1]), ["etcd-ts", 2]] as 
     assert.equal(verdict.outcome.status, "INCONCLUSIVE");
     assert.equal(verdict.outcome.reasons[0]?.cause, "near-quota");
     await client.kv.put({ key: "other", value: new Uint8Array(2 ** 20) });
-    await assert.rejects(runPlan({ phases: [WRITES] }, { quota: "1KB" }), /too little room/);
+    await assert.rejects(runPlan({ phases: [WRITES] }, { quota: "1KB" }), /^(?!.*preload).* 1\.00 KB; .*--quota/s);
     assert.equal((await runPlan({ phases: [READS] }, { quota: "1KB" })).status, "PASS");
   });
 

@@ -95,8 +95,8 @@ test("the named context is merged from all files, and the first definition of a 
   ].join(delimiter);
   const open = (context: string) =>
     new KubernetesApi(connectionSettings({ context }, {}), { KUBECONFIG }, () => undefined);
-  assert.throws(() => open("other"), /^PlanError: there is no context "other" in .*; there are: current, named$/);
-  assert.throws(() => open("current"), /has no cluster with a valid server URL$/);
+  assert.throws(() => open("other"), /^PlanError: .*"other" .* current, named$/);
+  assert.throws(() => open("current"), /server URL/);
   const api = open("named");
   assert.deepEqual([(await get(api)).url, await sent(api)], ["/prefix/a", "Bearer first"]);
   assert.equal(new Date(api.serverTimeMs ?? 0).getUTCFullYear(), 2015);
@@ -110,7 +110,7 @@ test("a server's certificate is verified, and plain HTTP gets no secret unless i
   );
   await assert.rejects(get(open({}, { "tls-server-name": "other.test" })), /does not match certificate's altnames/);
   await get(open({}, { "certificate-authority": "", "insecure-skip-tls-verify": true }));
-  assert.throws(() => open({}, { "insecure-skip-tls-verify": true }), /both a certificate-authority and insecure/);
+  assert.throws(() => open({}, { "insecure-skip-tls-verify": true }), /certificate-authority .*insecure/);
   const server = `http://127.0.0.1:${await listen(t, createHttpServer(echo))}`;
   assert.equal(await sent(open({ token: "t" }, { server })), undefined);
   assert.equal(await sent(open({ token: "t" }, { server, "insecure-skip-tls-verify": true })), "Bearer t");
@@ -146,7 +146,7 @@ test("client certificates, passwords, stored tokens and impersonation are sent",
     ["user", "uid", "group", "extra-x.test%2fscope"].map((name) => headers[`impersonate-${name}`]),
     [["ci"], ["7"], ["a", "b"], ["s"]],
   );
-  assert.throws(() => open({ "as-groups": ["a"] }), /but no user/);
+  assert.throws(() => open({ "as-groups": ["a"] }), /\(as\)/);
 });
 
 test("after a 401, a token file and the kubeconfig are read again, but not for another server", async (t) => {
@@ -199,10 +199,7 @@ test("a plugin's failure is one line without its output, and a login ends with t
     get(apiWith("echo session expired >&2; exit 3")),
     /credentials of context named: \S+ ended with exit code 3: session expired$/,
   );
-  await assert.rejects(
-    get(apiWith("echo secret")),
-    /login printed no ExecCredential with a token, or with a certificate and its key$/,
-  );
+  await assert.rejects(get(apiWith("echo secret")), /login (?!.*secret).*ExecCredential(?!.*secret)/);
   await assert.rejects(
     get(open({ exec: { command: "./absent", installHint: "see\nthe wiki" } })),
     /absent is not installed: see the wiki$/,

@@ -141,10 +141,7 @@ test("each failure of a server is one line with its remedy, and leaves nothing",
     [({ url }, response) => response.writeHead(307, { location: url }).end(), /redirects more than 10 times/],
     [(_, response) => response.writeHead(200, { "content-length": 2 ** 30 }).write("x"), /is larger than/],
     [({ socket }) => socket.end("HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\nx"), /failed .*: run the command again/],
-    [
-      ({ socket }) => socket.destroy(),
-      /^after 3 attempts, cannot reach http:\/\/127.0.0.1:\d+ \(ECONNRESET\): check the network/,
-    ],
+    [({ socket }) => socket.destroy(), /^\D*3 .* http:\/\/127.0.0.1:\d+ \(ECONNRESET\): /],
   ];
   for (const [archive, message] of cases) {
     const machine = await served(t, archive);
@@ -205,7 +202,7 @@ test("HTTPS_PROXY tunnels the download, and each password reaches only its own s
     assert.doesNotMatch(stderr, /s3cret/);
     return stderr;
   };
-  assert.match(await errorOf({}), /through the proxy 127.* NODE_EXTRA_CA_CERTS/);
+  assert.match(await errorOf({}), /proxy 127.* NODE_EXTRA_CA_CERTS/);
   // The wrong version shows that the archive has arrived, and spares the run.
   assert.match(await errorOf({ NODE_EXTRA_CA_CERTS: pemFile("ca") }), /holds etcd 3\.7\.4/);
   const expected = [`proxy undefined Basic ${btoa("you:s3cret")}`, `mirror Basic ${btoa("me:s3cret")} undefined`];

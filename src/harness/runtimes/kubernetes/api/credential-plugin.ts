@@ -74,7 +74,7 @@ function clusterInfo({ extensions, ...cluster }: ClusterConfig): object {
   return { ...cluster, config: extensions?.find(({ name }) => name === `${GROUP}/exec`)?.extension };
 }
 
-function parseCredential(command: string, output: string): PluginResult {
+export function parseCredential(command: string, output: string): PluginResult {
   try {
     const { status } = JSON.parse(output) as { readonly status: PluginResult };
     if (status.token || (status.clientCertificateData && status.clientKeyData)) return status;

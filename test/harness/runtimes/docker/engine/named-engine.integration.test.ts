@@ -107,7 +107,7 @@ test("a context from DOCKER_CONTEXT or config.json is used, and DOCKER_HOST over
   const absent = 'there is no Docker context "absent" (DOCKER_CONTEXT); docker context ls shows them';
   assert.equal(await found(by("absent")), absent);
   writeFileSync(join(folder, "config.json"), "{");
-  assert.equal(await found(environment), `${join(folder, "config.json")} is not a JSON object`);
+  assert.match(await found(environment), new RegExp(`^${RegExp.escape(join(folder, "config.json"))} .*JSON`));
 });
 
 test("testcontainers' own settings are ignored in favour of the Docker CLI's engine", async (t) => {

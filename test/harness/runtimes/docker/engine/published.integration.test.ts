@@ -29,7 +29,7 @@ test("the address to bind may be a host name, and never stands for all interface
   assert.equal(await namedBindAddress({ [BIND_VARIABLE]: "localhost" }), "127.0.0.1");
   assert.equal(await namedBindAddress({ [BIND_VARIABLE]: "" }), null);
   for (const address of ["0.0.0.0", "::", "0", "0x0", "00.0.0.0", "::ffff:0.0.0.0", "192.0.2.7:80"])
-    await assert.rejects(namedBindAddress({ [BIND_VARIABLE]: address }), /IPv4 address of one interface/, address);
+    await assert.rejects(namedBindAddress({ [BIND_VARIABLE]: address }), /IPv4 .*"/, address);
 });
 
 test("only loopback, and a bridge's gateway for a job in a container, need no consent", async () => {
