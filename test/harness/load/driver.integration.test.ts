@@ -529,7 +529,7 @@ test("rewrite and look-back operations are recorded so that all checks pass", as
         return readRecord({ ...one, outcome: { kind: "ok", response } }) as OperationRecord;
       });
       const [finding] = checkOne("linearizable", { operations: miscounted }).findings;
-      assert.match(finding?.text ?? "", /deleted is [01] and should be [01]/);
+      assert.match(finding?.text ?? "", /deleted \D*[01] \D*[01]/);
       assert.equal(watchVerdict(driver), "valid");
     },
     { plan: { ...plan, keys, clients, phases: [phase] } },

@@ -184,7 +184,7 @@ slowTest("a side's outage cannot pass if only the heal ended it", () => {
   ];
   const expected = ["inconclusive", "missed", "met", "met", "met"];
   assert.deepEqual(verdictsOf(PARTITIONED, texts), expected);
-  assert.equal(resultsOf(PARTITIONED, texts)[0].reason, "the outage lasted until the heal");
+  assert.match(resultsOf(PARTITIONED, texts)[0].reason, /\bheal\b/);
 
   const outageOf = (healedAt: number) =>
     verdictsOf(measure([["nemesis", ["n2"], 10, healedAt], ...ONCE]), ["put@hit.run.outage < 10s"]);

@@ -64,7 +64,7 @@ export async function chooseInstrumented(choice: SiteOwner["member"], context: F
   };
 }
 
-function nextSpare({ cluster }: FaultContext): string {
+export function nextSpare({ cluster }: FaultContext): string {
   const spare = cluster.spares.find(({ name }) => !isMember(cluster, name));
   if (spare === undefined)
     throw new Error("no spare is left to join: it needs a fault that adds a member, such as grow");

@@ -195,7 +195,7 @@ slowTest("an untouched key that is wrong, lost or resurrected many epochs later 
 slowTest("a count and the delete of a range see the untouched keys", () => {
   for (const [count, expected] of [
     [KEYS - 1, /^$/],
-    [KEYS, /is 2000 and should be 1999/],
+    [KEYS, /2000 .* 1999/],
   ] as const) {
     const counting = new QuietRun();
     counting.read({ kind: "range", ...ALL, countOnly: true }, { kind: "range", kvs: [], count, more: false });

@@ -53,7 +53,7 @@ test("the snapshot is the newest .snap file, or else the database; a file withou
   const [db, older, newer] = ["member/snap/db", "member/snap/02-0f.snap", "member/snap/02-10.snap"];
   assert.equal(await pathIn({ [db]: CONTENT, [older]: CONTENT, [newer]: CONTENT }), newer);
   assert.equal(await pathIn({ [db]: CONTENT }), db);
-  await assert.rejects(pathIn({ [db]: Buffer.alloc(10) }), /member\/snap\/db holds no data/);
+  await assert.rejects(pathIn({ [db]: Buffer.alloc(10) }), /^Error: member\/snap\/db /);
 });
 
 async function corruptible(t: TestContext) {

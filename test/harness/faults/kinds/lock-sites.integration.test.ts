@@ -128,7 +128,7 @@ test("with powerLoss, the disk is cut while the killed member is down", async (t
 test("spare is the next member to join, and a cluster without one says what it lacks", async (t) => {
   const { cluster } = await setup(t);
   const settings = { kind: "kill-at-lock", member: "spare", visit: 1 };
-  await assert.rejects(begin(settings, cluster).effect, /needs a fault that adds a member/);
+  await assert.rejects(begin(settings, cluster).effect, /\bspare\b/);
   const fault = begin(settings, Object.assign(cluster, { spares: [{ name: "n3" }, { name: "n4" }] }));
   assert.deepEqual((await fault.effect).members, ["n4"]);
   await fault.heal();

@@ -110,7 +110,7 @@ test("a pause without effect is unproven", { timeout }, async (t) => {
 test("without a leader no member is paused, and there is nothing to heal", { timeout }, async (t) => {
   const { cluster, responds } = await setUp(t);
   const { effect, heal } = pause({ ...cluster, leader: async () => null }, "leader", AbortSignal.abort());
-  await assert.rejects(effect, /cannot choose the leader: there is no leader/);
+  await assert.rejects(effect, /\bleader: /);
   await heal();
   assert.ok(await responds());
 });

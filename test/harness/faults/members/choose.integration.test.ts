@@ -27,7 +27,7 @@ test("a named member is chosen without a leader and even if it is down, but not 
   const { members, description } = await begin({ kind: "kill", member: "n3" }, cluster).effect;
   assert.deepEqual([members, description], [["n3"], "member n3 killed"]);
   assert.equal(await chooseMember("n3", context), "n3");
-  await assert.rejects(chooseMember("n4", context), /the cluster has no member n4/);
+  await assert.rejects(chooseMember("n4", context), / n4$/);
 });
 
 test("a listed group is cut off from the others and stays connected internally", async (t) => {

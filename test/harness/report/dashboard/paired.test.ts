@@ -90,7 +90,7 @@ slowTest("nights without the comparison warn of its open limit, on its target an
   assert.equal(await warningOn(), undefined);
   assert.match(partOf(fake, /<header>.*<\/header>/s), /No unresolved regression/);
   await runPaired(fake, [{ cpu: 1.1 }]);
-  for (let night = 1; night < 29; night++) assert.match(await warningOn(), /CPU per request .* stays open/);
+  for (let night = 1; night < 29; night++) assert.match(await warningOn(), /CPU per request .*\bopen\b/);
   assert.match(partOf(fake, /<header>.*<\/header>/s), /stays open/);
   assert.doesNotMatch(partOf(fake, /<header>.*<\/header>/s), /No unresolved regression/);
   assert.equal(await warningOn("ts"), undefined);

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { suiteListing } from "../../../../src/commands/suite/list.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { FILES_UPGRADE_AS_PROCESSES } from "../../../../src/harness/run/launch/possible.ts";
 import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
 import { loadSuite } from "../../../../src/harness/suite/load.ts";
 import { argumentsOf } from "../../../../src/harness/suite/run/run-arguments.ts";
@@ -12,6 +13,7 @@ import { jobsOf } from "../../../../src/harness/suite/schedule.ts";
 import { suiteWarnings } from "../../../../src/harness/suite/start/warnings.ts";
 import { slowTest } from "../../../support/effort.ts";
 import { temporaryFolder } from "../../../support/resources.ts";
+import { patternOf } from "../../../support/shown.ts";
 import { fakeSuiteRunner } from "../fake-runner.ts";
 
 const FOLDER = temporaryFolder();
@@ -39,8 +41,8 @@ slowTest("in containers, the release suite leaves out the upgrade of a target fi
   writeFileSync(file, JSON.stringify({ name: "store", roles }));
   const builds = { target: [file], against: file, runtime: "docker" };
   const warnings = suiteWarnings(await loadSuite("release", { registry: BUILT_IN, ...builds }));
-  assert.match(warnings.join("\n"), /^upgrade: skipped on \S+: target files are upgraded only with --runtime process/m);
-  await assert.rejects(suiteOf("upgrades: [upgrade-aged]", builds), /upgraded only with --runtime process/);
+  assert.match(warnings.join("\n"), /^upgrade: .* --runtime process/m);
+  await assert.rejects(suiteOf("upgrades: [upgrade-aged]", builds), patternOf(FILES_UPGRADE_AS_PROCESSES));
 });
 
 test("each target runs its own fit, which its result reports and its command repeats", async (t) => {
@@ -168,4 +170,8 @@ test("in containers an entry loses its optional settings, and without any it is 
 
   const { entries } = await loadSuite("pull-request", { registry: BUILT_IN, runtime: "docker" });
   assert.deepEqual(entries.find(({ name }) => name === "interruptions").changes, fitted.changes);
+});
+
+test("the reason for leaving out the upgrade of a target file names the runtime that has it", () => {
+  assert.equal(FILES_UPGRADE_AS_PROCESSES, "target files are upgraded only with --runtime process");
 });

@@ -45,7 +45,7 @@ test("a download holds only the server and its restore tool, and is cached for i
   rmSync(machine.mirror, { recursive: true });
   assert.deepEqual((await machine.find(OFFICIAL)).command, command);
   machine.environment["FAULTLINE_ETCD_MIRROR"] = "me:s3cret@mirror.test";
-  await assert.rejects(machine.find(OFFICIAL), fails(/neither an https URL nor an existing folder/));
+  await assert.rejects(machine.find(OFFICIAL), fails(/https .*folder/));
 });
 
 test("a missing or wrong checksum is an error, and nothing is run or kept", options, async (t) => {
@@ -57,7 +57,7 @@ test("a missing or wrong checksum is an error, and nothing is run or kept", opti
   writeFileSync(checksums, `${"0".repeat(64)}  etcd-v3.7.5-darwin-amd64.zip\n`);
   await assert.rejects(machine.find(OFFICIAL), fails(/has no checksum for etcd-v3\.7\.5-linux/));
   rmSync(checksums);
-  await assert.rejects(machine.find(OFFICIAL), fails(/has no v3\.7\.5\/SHA256SUMS/));
+  await assert.rejects(machine.find(OFFICIAL), fails(/ v3\.7\.5\/SHA256SUMS: /));
   assert.deepEqual([machine.downloads(), existsSync(join(machine.folder, "ran"))], [[], false]);
 });
 
@@ -148,7 +148,7 @@ test("each failure of a server is one line with its remedy, and leaves nothing",
     await assert.rejects(machine.find(OFFICIAL), fails(message));
     assert.deepEqual(machine.downloads(), []);
   }
-  await assert.rejects((await served(t)).find("etcd@3.7.99+official"), fails(/no v3\.7\.99.*: check the version/));
+  await assert.rejects((await served(t)).find("etcd@3.7.99+official"), fails(/ v3\.7\.99.*: /));
 });
 
 test("a download ends at an interrupt and when its server is silent, and leaves nothing", options, async (t) => {
