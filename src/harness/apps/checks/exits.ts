@@ -32,7 +32,7 @@ export const APP_EXITS: CheckKind = appCheck({
     let detail: string | undefined;
     for (const record of records) {
       if ("text" in record && record.text.trim() !== "") lastLines.set(record.instance, record);
-      if (record.kind === "started") lastLines.delete(record.instance);
+      if (record.kind === "started" || record.kind === "dropped") lastLines.delete(record.instance);
       if (record.kind !== "exited" || record.planned) continue;
       const { instance, code, atNs } = record;
       exits++;

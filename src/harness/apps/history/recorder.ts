@@ -71,6 +71,8 @@ interface Instance {
   /** Its open holds, by the name of the lock. An application's only lock has no name. */
   readonly holds: Map<string | undefined, { readonly sinceNs: number; readonly token: string | undefined }>;
   droppedNs: number;
+  /** Its latest output, if a limit has left that without a record. It gets one at an exit, whose cause it may name. */
+  unrecordedEnd: { readonly line: string } | "dropped" | null;
   /** Like the splitter, it changes as soon as a start arrives. */
   process: AppProcess;
   startedNs: number;
@@ -222,6 +224,7 @@ export class AppRecorder {
     this.inOrder((atNs) => {
       // An unfinished line may have been cut short, so it is shown but not matched.
       if (rest !== "") this.#show(record.instance, rest);
+      this.#recordEnd(record.instance, instance);
       Object.assign(instance, { isRunning: record.kind === "started", isPaused: false });
       if (record.kind === "started") instance.startedNs = atNs;
       this.#endSightings(record.instance, instance);
@@ -364,6 +367,7 @@ export class AppRecorder {
       return false;
     }
     const record = { instance: name, text: displayText(line), ...(lock === undefined ? {} : { lock }) };
+    instance.unrecordedEnd = null;
     if (ending === null) {
       instance.holds.set(lock, { sinceNs: this.#atNs, token });
       this.#record({ kind: "acquired", ...record, ...(token ? { token } : {}) });
@@ -435,14 +439,28 @@ export class AppRecorder {
   #drop(name: string, instance: Instance): void {
     this.#endSightings(name, instance);
     // One record a second marks a flood, but an open hold must always be ended by one.
-    if (instance.holds.size === 0 && this.#atNs - instance.droppedNs < 1e9) return;
+    const isMarked = instance.holds.size === 0 && this.#atNs - instance.droppedNs < 1e9;
+    instance.unrecordedEnd = isMarked ? "dropped" : null;
+    if (isMarked) return;
     instance.droppedNs = this.#atNs;
     this.#release(instance);
     this.#record({ kind: "dropped", instance: name });
   }
 
+  #recordEnd(name: string, instance: Instance): void {
+    const end = instance.unrecordedEnd;
+    instance.unrecordedEnd = null;
+    if (end === "dropped") this.#record({ kind: "dropped", instance: name });
+    else if (end !== null) {
+      this.#omitted--;
+      this.#record({ kind: "line", instance: name, text: displayText(end.line) });
+    }
+  }
+
   #show(instance: string, line: string): void {
-    if (this.#mayShow(instance)) this.#record({ kind: "line", instance, text: displayText(line) });
+    const isShown = this.#mayShow(instance);
+    if (isShown) this.#record({ kind: "line", instance, text: displayText(line) });
+    if (line.trim() !== "") this.#instance(instance).unrecordedEnd = isShown ? null : { line };
   }
 
   #mayShow(source: string): boolean {
@@ -465,6 +483,7 @@ export class AppRecorder {
       isPaused: false,
       holds: new Map(),
       droppedNs: Number.NEGATIVE_INFINITY,
+      unrecordedEnd: null,
       process: { isReady: false },
       startedNs: 0,
       pausedNs: Number.NEGATIVE_INFINITY,

@@ -249,3 +249,12 @@ test("the verdict names the application, unless the store failed", () => {
   const warned = checkSome(["app-exclusion"], CUT, { apps: recorded([A, B, down(11)]) });
   deepEqual([warned.exitCode, warned.outcome.notes[0]?.kind], [0, "warning"]);
 });
+
+test("an exit is quoted with the instance's last line, however much it has printed, or with none", () => {
+  const lines = Array.from({ length: 200 }, (_, i): Step => [1, "a", `line ${i}`]);
+  const steps: Step[] = [...lines, [1, "a", "panic: no disk"], [1, "a", ""], [1, "a", exit(2)]];
+  match(resultOf("app-exits", steps).summary, /its last line was "panic: no disk"/);
+  const flooded = resultOf("app-exits", steps, { limits: { bytesPerSecond: 1000 } });
+  equal(flooded.verdict, "invalid");
+  ok(!flooded.summary.includes("last line"), flooded.summary);
+});
