@@ -1,4 +1,7 @@
-/** The shipped applications, and those of the guide, have nothing that their packs would withhold. */
+/**
+ * The shipped applications, and those of the guide, have nothing that their packs would withhold.
+ * Needs its own process, because a value that another test has withheld stays so.
+ */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";

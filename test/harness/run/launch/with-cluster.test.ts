@@ -3,8 +3,17 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LaunchError } from "../../../../src/harness/cluster/cluster.ts";
 import type { StopSignal } from "../../../../src/harness/model/events.ts";
+import { parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { exitCodeOfError } from "../../../../src/harness/run/error.ts";
 import { type ClusterTarget, withCluster, withClusters } from "../../../../src/harness/run/launch/with-cluster.ts";
+
+const PLAN = parsePlan(
+  "{ name: a, phases: [{ name: a, duration: 1s, open: { ratePerSecond: 1 }, mix: { put: 1 } }] }",
+  "plan",
+  () => 1,
+  BUILT_IN,
+);
 
 function setUp() {
   const calls: string[] = [];
@@ -17,7 +26,7 @@ function setUp() {
     const record = (what: string) => () => void calls.push(`${what} ${name}`);
     const cluster = { members: [], stop: record("stop"), killAll: record("kill") };
     const via = { builds: { others: new Map() }, launch: () => starting().then(() => ({ cluster })) };
-    return { plan: { seed: 1, clients: {} }, via, folder: "", cleanUp: record("clean") } as unknown as ClusterTarget;
+    return { plan: PLAN, via, folder: "", cleanUp: record("clean") } as unknown as ClusterTarget;
   };
   return { calls, interruption, force, target };
 }
