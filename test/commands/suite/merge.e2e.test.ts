@@ -145,3 +145,14 @@ test("the next merge deletes the folder of one that was killed while it copied",
   assert.deepEqual(foldersIn(out), [night]);
   assert.ok(existsSync(join(out, runs[0]?.report ?? "")));
 });
+
+test("a merge that is in the history keeps its folder, even if its journal lacks the last line", async (t) => {
+  const out = fakeSuiteRunner(t).reports;
+  const first = await merge(out, await shardsOfNight(t, 0, ["", ""], BROKEN));
+  const journal = join(out, first.night, "night.jsonl");
+  const lines = readFileSync(journal, "utf8").trimEnd().split("\n");
+  assert.equal(JSON.parse(lines.pop()).type, "left");
+  writeFileSync(journal, `${lines.join("\n")}\n`);
+  await merge(out, await shardsOfNight(t, 1, ["", ""], BROKEN));
+  assert.ok(existsSync(join(out, first.runs[0]?.report ?? "missing")));
+});

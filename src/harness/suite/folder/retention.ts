@@ -80,14 +80,14 @@ export function pruneSuiteRuns(
   const all = readJournals(reportsDir, suite);
   const doubtful = all.filter(mayRunElsewhere).map(({ folder }) => folder);
   for (const line of leftAlone("the suite run", doubtful)) log(line);
-  const halfCopied = all.filter((journal) => !mayRunElsewhere(journal) && isKilledMerge(journal));
+  const history = readHistory(reportsDir).suiteRuns.filter((one) => one.suite === suite);
+  const halfCopied = all.filter((journal) => !mayRunElsewhere(journal) && isKilledMerge(journal, history));
   for (const { folder } of halfCopied) {
     removeConfined(folder);
     log(`deleted ${folder}, which a killed merge had left incomplete`);
   }
-  const journals = all.filter((journal) => !mayRunElsewhere(journal) && !isKilledMerge(journal));
+  const journals = all.filter((journal) => !mayRunElsewhere(journal) && !halfCopied.includes(journal));
   const runs = journals.flatMap(runsIn);
-  const history = readHistory(reportsDir).suiteRuns.filter((one) => one.suite === suite);
   const first = firstRuns(runs, history, keep.suiteRuns);
   // The current or a running suite run need not be the newest: another job may have started and ended since.
   const old = journals.slice(0, -keep.suiteRuns).filter(({ name, owner }) => name !== night && owner !== "running");
@@ -113,9 +113,9 @@ export function pruneSuiteRuns(
   return halfCopied.length + deletions.length > 0;
 }
 
-/** `merge` releases its folder before it appends to the history, so nothing refers to one that it still owned. */
-function isKilledMerge({ header, owner, isReleased }: SuiteJournal): boolean {
-  return header.asks === MERGED && !isReleased && owner !== "running";
+/** A full disk can keep a finished `merge` from releasing its folder, so a folder that the history names is whole. */
+function isKilledMerge({ name, header, owner, isReleased }: SuiteJournal, history: readonly SuiteRun[]): boolean {
+  return header.asks === MERGED && !isReleased && owner !== "running" && !history.some(({ night }) => night === name);
 }
 
 /** A suite shrinks only the runs inside a hunt's folder, so this plan is the result of the user's own search. */
