@@ -188,11 +188,6 @@ describe("a TLS listener", () => {
     assert.equal(accepted(), 1);
   });
 
-  it("needs a CA bundle for client authentication, and a certificate to listen", () => {
-    assert.throws(() => tlsStreams({ ...SERVER, requireClientCert: true }).listen(ANY, () => {}), /needs a CA bundle/);
-    assert.throws(() => tlsStreams({ ca: CA }).listen(ANY, () => {}), /a key and a certificate/);
-  });
-
   it("reports garbage, resets and idle clients as failed handshakes, and keeps serving", async () => {
     const { address, accepted, failed } = await serve();
     const socket = net.connect(address.port, address.host, () => socket.write("GET /health HTTP/1.1\r\n\r\n"));

@@ -7,6 +7,7 @@ import { disturbancesOf } from "../../../src/harness/bench/read-modes/disturbanc
 import { observationsOf, serviceOf } from "../../../src/harness/bench/read-modes/observations.ts";
 import { mergeEpochs } from "../../../src/harness/checks/epochs/merge.ts";
 import { sideStalenessIn, staleness, stalenessIn } from "../../../src/harness/checks/staleness.ts";
+import { missingEventsText } from "../../../src/harness/metrics/lower-bounds.ts";
 import { metricsOf } from "../../../src/harness/metrics/metrics.ts";
 import { SamplesAccumulator } from "../../../src/harness/metrics/samples.ts";
 import { SplitTracker } from "../../../src/harness/metrics/splits.ts";
@@ -155,7 +156,7 @@ slowTest("a side's watch latency cannot pass if some of its events never arrived
     assert.deepEqual(verdictsOf(lossy, texts), ["inconclusive", "inconclusive", "missed"]);
     assert.deepEqual(verdictsOf(lossy, ["watch@others.cut.max < 1s"]), ["met"]);
     // The others acknowledged 40 puts a second, from 11 s until 0.2 s before the heal.
-    assert.equal(resultsOf(lossy, texts)[0].reason, "272 events never arrived, or too late to measure");
+    assert.match(resultsOf(lossy, texts)[0].reason, /^272 /);
   }
 });
 
@@ -494,4 +495,9 @@ test("a side that served no serializable read has no staleness", () => {
     measuredSentences(samples, verdict)[1],
     /n2 \(hit by the fault\) served no linearizable reads, serializable reads, writes or watch events; the others kept serving\.$/,
   );
+});
+
+test("the events that a side has missed are counted in the reason", () => {
+  const scope = { subject: "watch", side: { missingEvents: 272 } };
+  assert.equal(missingEventsText(scope), "272 events never arrived, or too late to measure");
 });

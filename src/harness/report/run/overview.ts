@@ -212,7 +212,7 @@ function tiles(samples: Samples, verdict: Verdict, scope: Scope): readonly Html[
   ].filter((one) => one !== null);
 }
 
-function restoreTiles({ restore }: Samples): readonly Html[] {
+export function restoreTiles({ restore }: Samples): readonly Html[] {
   if (restore === undefined) return [];
   return [
     tile(

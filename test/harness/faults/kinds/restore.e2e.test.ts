@@ -3,10 +3,12 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { restoreTiles } from "../../../../src/harness/report/run/overview.ts";
 import { restoreCostText } from "../../../../src/harness/report/text/event.ts";
 import { readTables } from "../../../../src/harness/run/evaluate/read-tables.ts";
 import { historyOf, readEvents, readSamples, readVerdict } from "../../../../src/harness/stored/run-files.ts";
 import { faultline, Workspace } from "../../../support/faultline.ts";
+import { assertShows } from "../../../support/shown.ts";
 
 const PLAN = `
 name: restored
@@ -36,7 +38,10 @@ test("a restored run passes, counts what it lost, and gets the same verdict from
   );
   assert.equal(readSamples(run).restore?.lostWrites, lost.length);
   assert.ok(stdout.includes(restoreCostText(readSamples(run).restore)), stdout);
-  assert.match(readFileSync(join(run, "report.html"), "utf8"), /Lost writes/);
+  assertShows(
+    readFileSync(join(run, "report.html"), "utf8"),
+    ...restoreTiles(readSamples(run)).map(({ markup }) => markup),
+  );
 
   const summaries = (): readonly string[] => readVerdict(run).checks.map(({ summary }) => summary);
   const live = summaries();
