@@ -18,7 +18,7 @@ import { RUN_FILES } from "../../../src/harness/stored/run-files.ts";
 import { slowTest } from "../../support/effort.ts";
 import { temporaryFolder } from "../../support/resources.ts";
 
-const FIXTURE = readFileSync(new URL("../../../../test/harness/history/deliveries.jsonl", import.meta.url), "utf8");
+const FIXTURE = readFileSync("test/harness/history/deliveries.jsonl", "utf8");
 const NAMES = { members: ["n1", "n2"], clients: [0], watchers: [0, 1], phases: ["load"], keyText: String };
 const HEADER: HistoryHeader = { ...JSON.parse(FIXTURE.split("\n")[0] as string), watchers: 1001 };
 const PUT = { kind: "put", key: 0, value: 1, revision: 2, version: 1, response: 1 } as const;

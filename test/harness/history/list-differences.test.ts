@@ -16,10 +16,7 @@ import { temporaryFolder } from "../../support/resources.ts";
 import { checkOne } from "../checks/check-one.ts";
 import { writeHistory } from "./write-history.ts";
 
-const FIXTURE = readFileSync(
-  new URL("../../../../test/harness/history/list-differences.jsonl", import.meta.url),
-  "utf8",
-);
+const FIXTURE = readFileSync("test/harness/history/list-differences.jsonl", "utf8");
 const HEADER: HistoryHeader = JSON.parse(FIXTURE.slice(0, FIXTURE.indexOf("\n")));
 
 const folder = temporaryFolder();

@@ -13,7 +13,7 @@ import type { Call } from "../../../src/harness/model/calls.ts";
 import type { CallRecord, HistoryRecord, OperationRecord } from "../../../src/harness/model/history.ts";
 import { type ReadTables, readTables } from "../../../src/harness/run/evaluate/read-tables.ts";
 
-const FIXTURE = readFileSync(new URL("../../../../test/harness/history/whole-api.jsonl", import.meta.url), "utf8");
+const FIXTURE = readFileSync("test/harness/history/whole-api.jsonl", "utf8");
 const [HEADER, ...RECORDS] = FIXTURE.trimEnd()
   .split("\n")
   .map((line) => JSON.parse(line) as HistoryRecord);
