@@ -10,7 +10,8 @@ import { isOrdinary } from "./withheld.ts";
 
 /**
  * Whether the plan, `passEnv` or an application's files supply a secret. A withheld value counts as one unless it is an
- * ordinary word, such as "INFO". It reads the applications' files, so call it only with the user's consent.
+ * ordinary word, such as "INFO". So does whatever a `prepare` command may write, because the first logs exist by then.
+ * It reads the applications' files, so call it only with the user's consent.
  */
 export function suppliesSecret(plan: Plan): boolean {
   const { apps = [] } = plan;
@@ -18,7 +19,7 @@ export function suppliesSecret(plan: Plan): boolean {
   return (
     [...secretsIn(plan)].length > 0 ||
     withheldQuotedIn(JSON.stringify(plan)).length > 0 ||
-    apps.some((app) => (app.passEnv ?? []).length > 0 || hasSecretInFiles(app))
+    apps.some((app) => (app.passEnv ?? []).length > 0 || app.prepare !== undefined || hasSecretInFiles(app))
   );
 }
 

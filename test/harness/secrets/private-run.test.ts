@@ -25,6 +25,7 @@ test("a secret from the plan, passEnv or an application's files makes a run priv
     [{ env: { SALT: "h3Vq8z-private" } }],
     [{ command: ["./app", "-k", "p0Lk3m-private"] }],
     [{ passEnv: ["HOME"] }],
+    [{ prepare: ["./render", "{data}/app.json"], command: ["./app", "{data}/app.json"] }],
     [{}, { ".env": "API_TOKEN=letmein\r\n" }],
     [{ publicSettings: true }, { ".env": "JWT_SIGNING_KEY=Qn27hhD6ssR1kk84" }],
     [configured, { "app.json": '{ "hmac": "Zt81ccL4wwP9ee35" }' }],
