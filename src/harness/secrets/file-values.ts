@@ -3,12 +3,15 @@
  * thousands, such as the texts of errors to retry, so one is withheld only once an application has printed it.
  */
 import { getOrAdd } from "../../base/get-or-add.ts";
+import type { Setting } from "./formats.ts";
+import { Fragments } from "./fragments.ts";
 import { Matcher } from "./matcher.ts";
 import { DISTINCT_MIN_LENGTH, type Span } from "./spans.ts";
-import type { ScreenedValue } from "./supplied.ts";
 import { WithheldValues } from "./withheld.ts";
 
-const ENTRIES_MAX = 1_000_000;
+const VALUES_MAX = 500_000;
+/** Once this many values with the same part are screened, such as "https://", another adds nothing to that part. */
+const SCREENED_PER_PART_MAX = 32;
 /** A file's value may be a password such as "Sesame". One in upper case is likelier a level, which each line has. */
 const WORDS = /^(?=.*[a-z])\w[\w ./:-]{4,}$/;
 /** Matches a key and what separates it from its value, as JSON, logfmt, Node, Python, Go and Ruby print them. */
@@ -21,14 +24,46 @@ export interface PrintedValue {
   readonly before?: string | undefined;
 }
 
+/** Decides about the values of one application's files. */
+interface Screen<Value extends Setting> {
+  /** The texts that reports show anyway. */
+  readonly published: string;
+  /** What must be withheld of a value: all of it, the secrets in it, or nothing. */
+  withheldOf(setting: Value): readonly string[];
+}
+
 export class FileValues {
-  readonly #values = new WithheldValues(ENTRIES_MAX);
+  /** Screening and spelling a value is slow, so each waits here, with what does so, until an output may quote it. */
+  readonly #waiting = new Map<Setting, () => void>();
+  readonly #screenedPerPart = new Map<string, number>();
+  #count = 0;
+  readonly #values = new WithheldValues(Number.POSITIVE_INFINITY);
   /** The values that are too short to be replaced without their keys. */
   readonly #short = new Matcher();
   readonly #keysOfShort = new Map<string, Set<string>>();
 
-  /** `published` has the texts that reports show anyway. Throws `RangeError` beyond `ENTRIES_MAX`. */
-  add({ value, name }: Pick<ScreenedValue, "value" | "name">, published: string): void {
+  /** Throws `RangeError` beyond `VALUES_MAX`. */
+  add<Value extends Setting>(setting: Value, screen: Screen<Value>): void {
+    if (++this.#count > VALUES_MAX) throw new RangeError(`cannot withhold more than ${VALUES_MAX} values`);
+    this.#waiting.set(setting, () => {
+      for (const value of screen.withheldOf(setting)) this.#withhold({ name: setting.name, value }, screen.published);
+    });
+  }
+
+  #screenFor(outputs: readonly string[]): void {
+    if (this.#waiting.size === 0) return;
+    const fragments = new Fragments(outputs);
+    const countOf = (part: string): number => this.#screenedPerPart.get(part) ?? 0;
+    for (const [setting, screen] of this.#waiting) {
+      const parts = fragments.partsOf(setting.value);
+      if (parts?.every((part) => countOf(part) >= SCREENED_PER_PART_MAX)) continue;
+      for (const part of new Set(parts)) this.#screenedPerPart.set(part, countOf(part) + 1);
+      this.#waiting.delete(setting);
+      screen();
+    }
+  }
+
+  #withhold({ value, name }: Setting, published: string): void {
     const withheld = [{ text: value, start: 0 }];
     this.#values.add({ value, name: "", position: "variable", path: ["apps"], withheld }, published);
     if (WORDS.test(value) && !published.includes(value)) this.#values.addWord(value);
@@ -39,11 +74,15 @@ export class FileValues {
 
   /** Where an application's output has values. */
   spansIn(output: string): readonly Span[] {
+    this.#screenFor([output]);
     return this.#matchesIn(output).map(({ span }) => span);
   }
 
-  printedIn(output: string): readonly PrintedValue[] {
-    return this.#matchesIn(output).map(({ span, before }) => ({ value: output.slice(...span), before }));
+  printedIn(outputs: readonly string[]): readonly PrintedValue[] {
+    this.#screenFor(outputs);
+    return outputs.flatMap((output) =>
+      this.#matchesIn(output).map(({ span, before }) => ({ value: output.slice(...span), before })),
+    );
   }
 
   #matchesIn(output: string): readonly { readonly span: Span; readonly before?: string }[] {

@@ -20,6 +20,8 @@ const ASSIGNMENT =
   /^(?:(?:export|set|readonly|declare -x|-) +)?["']?((?:[\w.[\]/-]|\\.)+)["']?[ \t]*(?:=|:(?!\/\/))[ \t]*(.*)$/;
 /** The same for `NAME VALUE`, as Redis, nginx and Java's properties allow it. */
 const DIRECTIVE = /^([\w.-]+)[ \t]+(.*)$/;
+/** The same for a name of several words, as INI files allow it. */
+const SPACED_ASSIGNMENT = /^([\w.-]+(?: [\w.-]+)+)[ \t]*(?:=|: )[ \t]*(.*)$/;
 const HAS_DIRECTIVES = /\.(conf|cfg|cnf|properties)$|(^|\/)\.?[^./]+$/i;
 /** Matches the text of an XML element. */
 const ELEMENT = /<([\w.:-]+)(?:\s[^<>]*)?>\s*(?:<!\[CDATA\[([\s\S]*?)\]\]>|([^<]+))/g;
@@ -111,7 +113,7 @@ function* lineSettings(text: string, hasDirectives: boolean): Generator<Setting>
     // A program that prints its whole file also prints the settings that are commented out.
     const content = line.trim().replace(/^[#;]\s*(?=[\w.-]+=)/, "");
     if (/^([#;!]|\/\/|\[.*\]$|$)/.test(content)) continue;
-    const match = ASSIGNMENT.exec(content) ?? (hasDirectives ? DIRECTIVE.exec(content) : null);
+    const match = ASSIGNMENT.exec(content) ?? (hasDirectives ? DIRECTIVE : SPACED_ASSIGNMENT).exec(content);
     const [, name = "", rest = content.replace(/^- +/, "")] = match ?? [];
     if (match === null && /\s/.test(rest) && text.trim() !== content) continue;
     // A list or a table with strings has keys among them, and `quotedSettings` has its values.

@@ -15,7 +15,7 @@ import { FileValues, type PrintedValue } from "./file-values.ts";
 import { REDACTED, secretsIn } from "./find.ts";
 import { Matcher } from "./matcher.ts";
 import { Redactor } from "./redactor.ts";
-import { settingsInFilesOf } from "./setting-files.ts";
+import { type FileSetting, settingsInFilesOf } from "./setting-files.ts";
 import { DISTINCT_MIN_LENGTH, type Span } from "./spans.ts";
 import { StoredValues } from "./stored-values.ts";
 import { isFileIn, screenedValuesIn, screenedValuesOfSetting } from "./supplied.ts";
@@ -114,23 +114,27 @@ export function fileWithholder(app: App, plan: Plan, environment: NodeJS.Process
   const urls = Object.entries(inheritedBy(environment))
     .filter(([, value]) => /\b(https?|socks\w*):\/\/|:[^/]*@/.test(value))
     .map(([name, value]) => ({ name, value, isPrivate: true }));
+  const withheldOf = ({ name, value, isPrivate }: FileSetting): readonly string[] => {
+    const isShown =
+      shown.has(value) ||
+      (app.publicSettings && !isPrivate) ||
+      screenedValuesIn(value, place, isName).every(({ withheld }) => withheld.length === 0);
+    return [...secretsIn(value, name), ...(isShown ? [] : [value])];
+  };
   const seen = new Set<string>();
   return (dataDir) => {
-    for (const { name, value, isPrivate } of [...urls, ...settingsInFilesOf(app, dataDir)]) {
-      const key = `${isPrivate} ${name}\0${value}`;
+    for (const setting of [...urls, ...settingsInFilesOf(app, dataDir)]) {
+      const key = `${setting.isPrivate} ${setting.name}\0${setting.value}`;
       if (seen.has(key)) continue;
       seen.add(key);
-      for (const secret of secretsIn(value, name)) fileValues.add({ name, value: secret }, published);
-      if (shown.has(value) || (app.publicSettings && !isPrivate)) continue;
-      if (screenedValuesIn(value, place, isName).some(({ withheld }) => withheld.length > 0))
-        fileValues.add({ name, value }, published);
+      fileValues.add(setting, { published, withheldOf });
     }
   };
 }
 
 /** Withholds what the records of applications quote of the values in their files, and returns it. */
 export function withholdPrintedIn(records: readonly AppRecord[]): readonly PrintedValue[] {
-  const found = [...new Set(textsIn(records))].flatMap((text) => fileValues.printedIn(text));
+  const found = fileValues.printedIn([...new Set(textsIn(records))]);
   const printed = [...new Map(found.map((one) => [JSON.stringify(one), one])).values()];
   withholdPrinted(printed);
   return printed;

@@ -6,7 +6,7 @@ import { getOrAdd } from "../../base/get-or-add.ts";
 import { DISTINCT_MIN_LENGTH, isWholeWord, type Span, WORD_MIN_LENGTH } from "./spans.ts";
 
 /** A text of this length may have been cut off without an ellipsis. */
-const CUT_TEXT_MIN_LENGTH = 200;
+export const CUT_TEXT_MIN_LENGTH = 200;
 /** Matches a text that ends on a user's name. The name is public, even if the password begins with it. */
 const FINAL_USER_NAME = /\buser(name)?[ =][\w.@-]+$/;
 const HEAD_LENGTH = 3;

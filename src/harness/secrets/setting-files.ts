@@ -1,5 +1,5 @@
 /** Finds the files from which an application may take its settings, and reads their values. */
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { readText, TextError } from "../../base/text.ts";
 import { type App, commandsOf, instanceNames } from "../apps/model/app.ts";
@@ -21,7 +21,7 @@ const PATH_SEPARATOR = /[\s"'`=,:;@<>|&()]+/;
 /** Matches a word in a program's source that may be the path of a file. */
 const PATH_IN_SOURCE = /[\w./-]+/g;
 
-interface FileSetting extends Setting {
+export interface FileSetting extends Setting {
   /** Whether it comes from a .env file or a file of credentials, which `publicSettings` does not cover. */
   readonly isPrivate: boolean;
 }
@@ -40,7 +40,12 @@ interface Candidate {
  * with the user's consent.
  */
 export function* settingsInFilesOf(app: App, dataDir = "{data}"): Generator<FileSetting> {
-  const candidates = [...givenFiles(app, dataDir), ...conventionalFiles(app.dir), ...listedFiles(app)];
+  const candidates = [
+    ...givenFiles(app, dataDir),
+    ...conventionalFiles(app.dir),
+    ...nearestEnvFile(app.dir),
+    ...listedFiles(app),
+  ];
   const seen = new Set<string>();
   for (const { path, option, isGiven } of candidates) {
     const isEnv = isEnvFile(path, option);
@@ -102,9 +107,18 @@ function conventionalFiles(dir: string): readonly Candidate[] {
   return filesIn(dir)
     .flatMap((path) => {
       if (isEnvFile(path, "")) return [path];
-      return CONVENTIONAL.test(basename(path)) ? [path, ...filesIn(path)].filter(isSettings) : [];
+      if (!CONVENTIONAL.test(basename(path))) return [];
+      // `pathsUnder` leaves out links, and gives up on a large folder.
+      return isSettings(path) ? [path] : [...filesIn(path), ...(pathsUnder(dir, path)?.slice(1) ?? [])];
     })
-    .map((path) => ({ path, option: "", isGiven: true }));
+    .map((path) => ({ path, option: "", isGiven: isSettings(path) }));
+}
+
+/** The dotenv libraries of Python and Rust search the folders above a program, up to the first that has such a file. */
+function nearestEnvFile(dir: string): readonly Candidate[] {
+  const path = join(dir, ".env");
+  if (existsSync(path)) return [{ path, option: "", isGiven: true }];
+  return dirname(dir) === dir ? [] : nearestEnvFile(dirname(dir));
 }
 
 function listedFiles({ dir, files = [] }: App): readonly Candidate[] {

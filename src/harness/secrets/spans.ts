@@ -42,11 +42,21 @@ export function spellingsOf(secret: string): readonly string[] {
     inJson(secret).replace(/\\"|[<>&'+`]|[^ -~]/g, (text) => `\\u${hexOf(text.slice(-1)).padStart(4, "0")}`),
     // Python and Node print a string in single quotes.
     ...[inSingleQuotes, inSingleQuotes.replaceAll("'", "\\'")],
+    ...spellingsBeyondAscii(secret, bytes),
     ...spellingsInUrl(bytes.toString()),
     secret.replace(/(%[\da-f]{2})+/gi, (escaped) => Buffer.from(escaped.replaceAll("%", ""), "hex").toString()),
     ...pieces.filter((piece) => piece.length >= DISTINCT_MIN_LENGTH),
   ];
   return [...new Set(spellings)].filter((spelling) => spelling.length >= WORD_MIN_LENGTH);
+}
+
+/** What becomes of other characters in a program that takes UTF-8 for Latin-1 or the reverse, or that prints bytes. */
+function spellingsBeyondAscii(secret: string, bytes: Buffer): readonly string[] {
+  if (bytes.length === secret.length) return [];
+  const inLatin1 = [secret, bytes.toString("latin1")];
+  const escaped = (text: string): string => text.replace(/[\x80-\xff]/g, (byte) => `\\x${hexOf(byte).toLowerCase()}`);
+  const misread = /[\u0100-\uffff]/.test(secret) ? [] : [Buffer.from(secret, "latin1").toString()];
+  return [...inLatin1, ...inLatin1.map(escaped), ...misread];
 }
 
 /** Libraries differ in the punctuation that they escape, in how they write a space, and in the case of the digits. */

@@ -74,7 +74,11 @@ export function piecesOf(value: string): readonly string[] {
   const fields = FIELDS.flatMap((pattern) => [...value.matchAll(pattern)].map(([, field]) => field as string));
   pieces.push(...fields, ...(value.match(JSON_STRING) ?? []).map((literal) => JSON.parse(literal) as string));
   const isOfInterest = (piece: string): boolean => /\p{L}|^\d{14,}$/u.test(piece) && !/^(--|[${])/.test(piece);
-  return [...new Set([value, ...pieces.filter(isOfInterest)])].filter((piece) => piece.length >= PIECE_MIN_LENGTH);
+  // Every other URL has the same scheme.
+  const schemes = new Set(value.match(/\b[a-z]{1,8}(?=:\/\/)/g));
+  return [...new Set([value, ...pieces.filter(isOfInterest)])].filter(
+    (piece) => piece.length >= PIECE_MIN_LENGTH && !schemes.has(piece),
+  );
 }
 
 /**

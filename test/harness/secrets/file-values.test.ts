@@ -4,6 +4,7 @@
  * Needs its own process, because what it withholds stays withheld.
  */
 import assert from "node:assert/strict";
+import { hash } from "node:crypto";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -12,6 +13,8 @@ import type { App } from "../../../src/harness/apps/model/app.ts";
 import type { AppRecord } from "../../../src/harness/apps/model/checks.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import { loadPlanText } from "../../../src/harness/run/plan-file.ts";
+import { FileValues } from "../../../src/harness/secrets/file-values.ts";
+import type { Setting } from "../../../src/harness/secrets/formats.ts";
 import {
   fileWithholder,
   publicSettingsAdvice,
@@ -89,6 +92,9 @@ const FORMATS: Readonly<Record<string, readonly [text: string | Buffer, ...value
     ...['t1"t2', "t3\\t4", "t5!t6", "t7!t8", "t9!t0"],
   ],
   "a.ini": ['[db]\n; note\na = n1!n2 ; note\nb: n3;n4\nc="n5 n6"\nd[]=n7!n8\n', "n1!n2", "n3;n4", "n5 n6", "n7!n8"],
+  "spaced.ini": ["[db]\r\nsigning key = o1!o2 ; note\r\nother salt: o3!o4\r\n", "o1!o2", "o3!o4"],
+  "latin.env": [Buffer.from("A=l1é!l2", "latin1"), "l1é!l2", "l1\ufffd!l2", "l1\\xe9!l2"],
+  "bytes.env": ["A=v1é!v2", "v1Ã©!v2", "v1\\xc3\\xa9!v2"],
   "a.properties": [
     Buffer.from(`db.a=p1\\:p2\ndb.b p3!p4\ndb.c = p5!\\\n    p6\ndb.d=p7\\u0021ä8\ndb.e=\${E:p9!p0}`, "latin1"),
     ...["p1:p2", "p3!p4", "p5!p6", "p7!ä8", "p9!p0"],
@@ -160,6 +166,51 @@ test("files are found by convention, in scripts, in sources, in each other and f
     Array.from({ length: 9 }, (_, i) => `Zq9xfound${i + 1}`),
   );
   assert.deepEqual(shared(plan, ["Zq9xunrelated"]), ["Zq9xunrelated"]);
+});
+
+test("files are found anywhere below config/, and the nearest .env above", async (t) => {
+  const files = {
+    ".env": "A=Zq9xabove1",
+    "service/config/environments/production.yml": "a: Zq9xbelow2",
+    "service/config/master.key": "Zq9xbelow3\n",
+  };
+  const plan = await planWith(t, files, { command: ["app"], dir: "service" });
+  assertWithheld(plan, ["Zq9xabove1", "Zq9xbelow2", "Zq9xbelow3"]);
+});
+
+test("the scheme of a withheld URL stays in other URLs", async (t) => {
+  const plan = await planWith(t, { ".env": "HOOK=https://hooks.example/Zq9xhook" });
+  const lines = ["https://hooks.example/Zq9xhook", "GET https://other.example failed"];
+  assert.deepEqual(shared(plan, lines), ["#", lines[1]]);
+});
+
+test("of many similar values, only the printed ones are screened, however they were printed", () => {
+  const keyOf = (i: number): string => hash("sha256", String(i)).slice(0, 24);
+  const urlOf = (i: number): string => `https://service.example/v1/${keyOf(i)}?pin=%40${keyOf(-i)}`;
+  const values = new FileValues();
+  let screened = 0;
+  const withheldOf = ({ value }: Setting): readonly string[] => {
+    screened++;
+    return [value];
+  };
+  for (let i = 1; i <= 10_000; i++) values.add({ name: "url", value: urlOf(i) }, { published: "", withheldOf });
+  assert.equal(screened, 0);
+  const padding = " ".repeat(200);
+  for (const [before, printed, after] of [
+    ["got ", urlOf(9001), ""],
+    ["got ", encodeURIComponent(urlOf(9002)), ""],
+    ["got ", decodeURIComponent(urlOf(9003)), ""],
+    ["got ", keyOf(9004), " from https://service.example"],
+    ["got a/", btoa(keyOf(9005)), ""],
+    ["got ", keyOf(9006).slice(0, 10), "…"],
+    ["got ", btoa(keyOf(9009)).slice(0, 12), "…"],
+    [padding, keyOf(9007).slice(0, 10), ""],
+    ["", keyOf(9008).slice(10), padding],
+  ] as const) {
+    const found = values.printedIn([before + printed + after]).map(({ value }) => value);
+    assert.ok(found.includes(printed), printed);
+  }
+  assert.ok(screened < 200, `${screened} values were screened`);
 });
 
 test("keys, manifests, messages and what no application has printed stay", async (t) => {
