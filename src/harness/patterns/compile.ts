@@ -32,7 +32,10 @@ interface Group {
 export function compile(source: string): Pick<RegExp, "exec"> {
   const whole = withGuardedStarts(source);
   if (!LEADING_WILDCARD.test(source)) return whole;
-  const rest = compile(source.replace(LEADING_WILDCARD, ""));
+  const restSource = source.replace(LEADING_WILDCARD, "");
+  // V8 14.6 misses matches of some expressions with an inner `^`, such as `[^]+?.^|.` in "a", so those are no filter.
+  if (restSource.match(TOKEN)?.includes("^")) return whole;
+  const rest = compile(restSource);
   return { exec: (line) => rest.exec(line) && whole.exec(line) };
 }
 
