@@ -81,12 +81,13 @@ export async function failing(
     junit,
   );
   assert.equal(code, 1, stderr + stdout);
-
   assert.match(readFileSync(junit, "utf8"), /failures="[1-9]/);
   const folder = /^report {3}(.*)\/report\.html$/m.exec(stdout)?.[1] ?? assert.fail(stdout);
   const comparison = JSON.parse(readFileSync(join(folder, "comparison.json"), "utf8")) as Comparison;
   assert.deepEqual([comparison.exitCode, comparison.outcome.status, comparison.label], [1, "FAIL", name]);
   assert.equal(comparison.outcome.reasons[0].kind, kind, stdout);
-  assertShows(/^FAIL {2}.*/m.exec(stdout)[0], withShortTargets(comparisonDocument(comparison)).headline);
+  // The file lacks the flame graph that a page of the diagnosis needs.
+  const { headline } = withShortTargets(comparisonDocument({ ...comparison, diagnosis: undefined }));
+  assertShows(/^FAIL {2}.*/m.exec(stdout)[0], headline);
   return { ...comparison, stdout };
 }

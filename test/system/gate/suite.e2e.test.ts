@@ -188,7 +188,7 @@ describe("on a quiet host", { concurrency: 4 }, () => {
     const args = ["run", workspace.plan, "--seed", "1", "--out", workspace.reports];
     const { code, stdout } = await new Faultline(args, [fakeQuotaOption(1)]).ended;
     assert.equal(code, 3, stdout);
-    assertShows(stdout, cpuLimitText(1));
+    assertShows(stdout, cpuLimitText({ cores: 1 }));
     const [threshold] = readVerdict(workspace.runs()[0] as string).thresholds ?? [];
     assert.deepEqual([threshold?.verdict, threshold?.cpuLimit], ["inconclusive", 1], stdout);
   });
