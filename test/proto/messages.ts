@@ -18,7 +18,7 @@ export interface Subject {
 export async function subjects(): Promise<Subject[]> {
   const all: Subject[] = [];
   for (const namespace of packagesOf(root)) {
-    const module = await import(`../../src/proto/gen/${String(namespace.options?.["file"])}.js`);
+    const module = await import(`../../src/proto/gen/${String(namespace.options?.["file"])}.ts`);
     for (const type of messagesOf(namespace)) all.push({ type, codec: module[type.name] });
   }
   return all;

@@ -28,7 +28,7 @@ async function entries(): Promise<readonly string[]> {
     const module = file.default ?? file;
     if (!module.endsWith(".js")) continue;
     found.push(`library import faultline${path.slice(1)}`);
-    for (const [name, value] of Object.entries(await import(`../../../../${module}`)))
+    for (const [name, value] of Object.entries(await import(`faultline${path.slice(1)}`)))
       if (typeof value === "function" && !(value.prototype instanceof Error)) found.push(`library ${name}`);
   }
   return found;

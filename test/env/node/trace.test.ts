@@ -23,7 +23,7 @@ test("a line has level, timestamp and caller, and disabled levels write nothing"
   const { ts, caller, ...others } = JSON.parse(readFileSync(path, "utf8"));
   assert.deepEqual(others, { level: "warn", more: 1, msg: "said" });
   assert.ok(Math.abs(Date.parse(ts) - Date.now()) < 60_000);
-  assert.match(caller, /^node\/trace\.test\.js:\d+$/);
+  assert.match(caller, /^node\/trace\.test\.[jt]s:\d+$/);
 });
 
 test("logging to a full disk does not throw", { skip: existsSync(FULL) ? false : `there is no ${FULL}` }, (context) => {
