@@ -58,10 +58,10 @@ const updateProxy: Handler = async ({ proxies }, { proxy, body }) => {
   proxies.get(proxy);
   return json(200, (await proxies.update(proxy, decodeObject(body))).json());
 };
-const updateToxic: Handler = async ({ proxies }, { proxy, toxic, body }) => {
+const updateToxic: Handler = ({ proxies }, { proxy, toxic, body }) => {
   const owner = proxies.get(proxy);
   owner.toxic(toxic);
-  return json(200, await proxies.updateToxic(owner, toxic, decodeObject(body)));
+  return json(200, owner.updateToxic(toxic, decodeObject(body)));
 };
 
 const ROUTES: readonly Route[] = [

@@ -28,7 +28,6 @@ export class PreciseClock implements Clock {
   readonly #pending: Pending[] = [];
   #worker: Worker | null = null;
   #started: Promise<void> | null = null;
-  #isReady = false;
 
   monotonicMs(): number {
     return nodeClock.monotonicMs();
@@ -38,9 +37,7 @@ export class PreciseClock implements Clock {
     return nodeClock.wallMs();
   }
 
-  /** Uses an ordinary timer until the worker is ready, so that its start holds up no data. */
   after(delayMs: number, action: () => void): Timer {
-    if (!this.#isReady) return nodeClock.after(delayMs, action);
     const timer = { dueMs: this.monotonicMs() + delayMs, action };
     const index = this.#pending.findLastIndex(({ dueMs }) => dueMs <= timer.dueMs) + 1;
     this.#pending.splice(index, 0, timer);
@@ -48,7 +45,7 @@ export class PreciseClock implements Clock {
     return { cancel: () => this.#cancel(timer) };
   }
 
-  /** Resolves once new timers are precise. */
+  /** Starts the worker. Set no timer before this has resolved. */
   start(): Promise<void> {
     this.#started ??= this.#startWorker();
     return this.#started;
@@ -65,7 +62,6 @@ export class PreciseClock implements Clock {
     this.#worker = new Worker(new URL("./alarm-worker.js", import.meta.url), { workerData: this.#alarm, execArgv: [] });
     await once(this.#worker, "message");
     this.#worker.on("message", () => this.#fireDueTimers());
-    this.#isReady = true;
   }
 
   /** The alarm stays set, because a wake-up without a due timer is harmless. */

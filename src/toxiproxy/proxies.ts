@@ -8,8 +8,7 @@ import { asArray, asObject, booleanField, type JsonObject, stringField } from ".
 import { PreciseClock } from "./precise-clock.ts";
 import { type ProxyJson, type ProxySpec, ToxicProxy } from "./proxy.ts";
 import type { DelaysJson, ToxicJson } from "./toxic.ts";
-import { PRECISE_LATENCY } from "./toxics/latency.ts";
-import { TCP_LOSS } from "./toxics/tcp-loss.ts";
+import { TOXIC_KINDS } from "./toxics/kinds.ts";
 import type { TrafficJson } from "./traffic.ts";
 
 interface ProxyRequest extends ProxySpec {
@@ -40,19 +39,10 @@ export class Proxies {
     return sorted.map((proxy) => proxy.json());
   }
 
+  /** A delay first starts the thread of the precise clock, so that no data waits for that start. */
   async addToxic(proxy: ToxicProxy, body: JsonObject): Promise<ToxicJson> {
-    return await this.#onceEffective(proxy.addToxic(body));
-  }
-
-  async updateToxic(proxy: ToxicProxy, name: string, body: JsonObject): Promise<ToxicJson> {
-    return await this.#onceEffective(proxy.updateToxic(name, body));
-  }
-
-  /** Resolves once the toxic has its full effect, which for precise timers takes the start of a thread. */
-  async #onceEffective(toxic: ToxicJson): Promise<ToxicJson> {
-    const isPreciseLoss = toxic.type === TCP_LOSS.type && Number(toxic.attributes["rtt_us"]) > 0;
-    if (toxic.type === PRECISE_LATENCY.type || isPreciseLoss) await this.#preciseClock.start();
-    return toxic;
+    if (TOXIC_KINDS.get(stringField(body, "type") ?? "")?.isDelay) await this.#preciseClock.start();
+    return proxy.addToxic(body);
   }
 
   /** The traffic counts of each proxy, by name (an extension). */

@@ -91,6 +91,7 @@ function start(seed: number): { link: Link; clock: ManualClock; source: FakeSock
     resets: false,
     stalled: false,
     clock,
+    preciseClock: clock,
     prng: new Prng(seed),
   });
   return { link, clock, source, destination };

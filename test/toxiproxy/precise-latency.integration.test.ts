@@ -1,11 +1,10 @@
-/** Tests the precise clock and its toxic. How late they are depends on the host, so `bench:toxiproxy` measures that. */
+/** Tests the precise clock and its toxics. Their lateness depends on the host, so `bench:toxiproxy` measures it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../src/base/prng.ts";
 import { nodeClock } from "../../src/env/node/clock.ts";
 import { PreciseClock } from "../../src/toxiproxy/precise-clock.ts";
-import { Proxies } from "../../src/toxiproxy/proxies.ts";
-import { PRECISE_LATENCY } from "../../src/toxiproxy/toxics/latency.ts";
+import { LATENCY, PRECISE_LATENCY } from "../../src/toxiproxy/toxics/latency.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 import { dial, echo, startServer, startToxiproxy } from "./support.ts";
 
@@ -28,18 +27,24 @@ test("timers are never early, overtake a longer one, can be cancelled, and use n
   await Promise.all([sleepOften(), sleepOften(), sleepOften()]);
 });
 
-test("the toxic holds a chunk for exactly its microseconds", () => {
-  const clock = new ManualClock();
-  const arrivalsMs: number[] = [];
-  const port = {
-    clock: { monotonicMs: () => clock.monotonicMs(), after: () => assert.fail("an ordinary timer was set") },
-    preciseClock: clock,
-    reportDelay: () => undefined,
-    forward: () => arrivalsMs.push(clock.nowMs),
-  };
-  PRECISE_LATENCY.start(port, { latency_us: 250 }).receive({ bytes: new Uint8Array(1), readAtMs: 0 });
-  clock.advance(10);
-  assert.deepEqual(arrivalsMs, [0.25]);
+test("both toxics hold a chunk for exactly their delay", () => {
+  for (const [kind, attributes, expectedMs] of [
+    [PRECISE_LATENCY, { latency_us: 250 }, 0.25],
+    [LATENCY, { latency: 5 }, 5],
+  ]) {
+    const clock = new ManualClock();
+    const arrivalsMs: number[] = [];
+    const port = {
+      clock: { monotonicMs: () => clock.monotonicMs(), after: () => assert.fail("an ordinary timer was set") },
+      preciseClock: clock,
+      reportDelay: () => undefined,
+      forward: () => arrivalsMs.push(clock.nowMs),
+    };
+    clock.advance(0.125);
+    kind.start(port, attributes).receive({ bytes: new Uint8Array(1), readAtMs: 0 });
+    clock.advance(10);
+    assert.deepEqual(arrivalsMs, [expectedMs]);
+  }
 });
 
 test("bytes keep their order under jitter, and while the toxic is removed", async (t) => {
@@ -59,13 +64,12 @@ test("bytes keep their order under jitter, and while the toxic is removed", asyn
   assert.ok((await client.delays())?.p?.upstream >= 0.3);
 });
 
-test("adding or updating a toxic fails if it needs the precise clock, and that cannot start", async (t) => {
+test("only a delay needs the clock's thread, and is not added if that cannot start", async (t) => {
   t.mock.method(PreciseClock.prototype, "start", () => Promise.reject(new Error("no thread")));
-  const proxies = new Proxies({}, 1);
-  const proxy = { addToxic: (body) => body, updateToxic: (_name, body) => body };
-  const loss = { type: "tcp_loss", attributes: { rtt_us: 400 } };
-  await proxies.addToxic(proxy, { ...loss, attributes: { rtt: 40, rtt_us: 0 } });
-  await assert.rejects(proxies.addToxic(proxy, loss), /no thread/);
-  await assert.rejects(proxies.updateToxic(proxy, "loss", loss), /no thread/);
-  await assert.rejects(proxies.addToxic(proxy, { type: "precise_latency", attributes: {} }), /no thread/);
+  const client = await startToxiproxy(t);
+  await client.populate([{ name: "p", listen: "127.0.0.1:0", upstream: "127.0.0.1:1" }]);
+  const add = (type) => client.addToxic("p", { type, name: type, stream: "upstream", toxicity: 1, attributes: {} });
+  for (const type of ["latency", "precise_latency", "tcp_loss"]) await assert.rejects(add(type), /no thread/);
+  await add("timeout");
+  assert.deepEqual(await client.toxics("p"), ["timeout"]);
 });

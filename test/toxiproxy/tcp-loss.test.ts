@@ -15,8 +15,8 @@ function lossyLink(losses: readonly boolean[] | Prng, ppm = 500_000, rttUs = 0) 
   const withoutTimers = { monotonicMs: () => clock.monotonicMs(), after: () => assert.fail("the wrong clock") };
   const stage = TCP_LOSS.start(
     {
-      clock: rttUs > 0 ? withoutTimers : clock,
-      preciseClock: rttUs > 0 ? clock : withoutTimers,
+      clock: withoutTimers,
+      preciseClock: clock,
       prng,
       memory: { passedBytes: 0 },
       countLoss: () => seen.lost++,

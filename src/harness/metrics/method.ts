@@ -1,6 +1,7 @@
 /** Tells which metrics a change in the method of measurement affects. Values of two methods are never compared. */
 
 import { seriesOriginOf } from "../model/build.ts";
+import { hadLateTimers } from "../model/earlier-timers.ts";
 import { splitMetricName } from "../model/metric.ts";
 import { occurrencesOf, type Phase, type Plan, type PlannedFault } from "../model/plan.ts";
 import { lacksEarlierHeals, type Samples } from "../model/samples.ts";
@@ -10,6 +11,8 @@ import { measureOf } from "./measures.ts";
 
 /** Since revision 2, an open loop's latencies leave out the granularity of the load generator's timer. */
 export const LATENCY_REVISION = 2;
+/** Since revision 2, every delay on the embedded proxy has a precise timer. A suite tells that by the fingerprint. */
+export const DELAY_REVISION = 2;
 
 /** How a value in a suite's history was measured. */
 export type Method = Pick<SuiteMetric, "revision" | "path" | "origin">;
@@ -42,9 +45,16 @@ export function isMeasuredAlike(metric: string, a: MeasuredRun, b: MeasuredRun):
   const first = a.samples.environment;
   const second = b.samples.environment;
   const runs = [a, b];
-  if (first.path !== second.path && runs.some(({ plan }) => dependsOnPath(metric, plan))) return false;
+  const hasOtherNetwork = first.path !== second.path || runWithLateDelays(a, b) !== undefined;
+  if (hasOtherNetwork && runs.some(({ plan }) => dependsOnPath(metric, plan))) return false;
   if (countsFromHeals(metric) && lacksEarlierHeals(a.samples) !== lacksEarlierHeals(b.samples)) return false;
   return first.latencyRevision === second.latencyRevision || !runs.some((run) => isOpenLoopLatency(metric, run));
+}
+
+/** If only one of two runs had precise timers for all delays, the other, provided that this made its delays longer. */
+export function runWithLateDelays(a: MeasuredRun, b: MeasuredRun): MeasuredRun | undefined {
+  const [earlier, other] = [a, b].filter(({ samples }) => samples.environment.delayRevision === undefined);
+  return earlier !== undefined && other === undefined && hadLateTimers(earlier.plan) ? earlier : undefined;
 }
 
 function revisionOf(metric: string, run: MeasuredRun): number | undefined {

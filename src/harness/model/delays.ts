@@ -1,11 +1,9 @@
-/** The precision of link delays: which ones need the proxy's precise timers, and what a run measured of them. */
+/** The delays of links, and how far what a run measured of them may be from what its plan requested. */
 
-/** An ordinary timer is up to a millisecond late, which distorts a one-way delay below this. */
-const PRECISE_BELOW_MS = 5;
+/** An error of a millisecond each way, as Shopify's proxy or a busy host adds it, distorts a round trip below this. */
+const SHORT_BELOW_MS = 10;
 /** A round trip may be off by the sum of these: a time, and a share of the requested one. */
 const TOLERANCE = { ms: 0.4, share: 0.25 } as const;
-/** Two ordinary timers add this much to a round trip even on an idle host, so it is no sign of a busy one. */
-const ORDINARY_TIMERS_MS = 2;
 
 export const WHOLE_MILLISECONDS = "Shopify's Toxiproxy is only exact to a millisecond, so use --proxy embedded";
 export const BUSY_HOST = "a busy host can cause that, so repeat the run on an idle one";
@@ -23,19 +21,9 @@ export interface MeasuredRoundTrip {
   readonly measuredMs: number | null;
 }
 
-/** Whether the delay needs precise timers. Others keep the ordinary ones, so their results stay comparable. */
-export function isPreciseDelay({ delayMs, jitterMs }: Delay): boolean {
-  return (delayMs > 0 && delayMs < PRECISE_BELOW_MS) || !Number.isInteger(delayMs) || !Number.isInteger(jitterMs);
-}
-
 /** Whether an error of a millisecond each way distorts the round trip. */
 export function isShortRoundTrip(rttMs: number): boolean {
-  return rttMs > 0 && rttMs < 2 * PRECISE_BELOW_MS;
-}
-
-/** Whether the two directions of a round trip need precise timers. */
-export function isPreciseRoundTrip(rttMs: number): boolean {
-  return isShortRoundTrip(rttMs) || !Number.isInteger(rttMs);
+  return rttMs > 0 && rttMs < SHORT_BELOW_MS;
 }
 
 /**
@@ -44,9 +32,7 @@ export function isPreciseRoundTrip(rttMs: number): boolean {
  */
 export function isFarOff({ requestedMs, measuredMs }: MeasuredRoundTrip): boolean {
   if (measuredMs === null) return false;
-  const timersMs =
-    measuredMs > requestedMs && requestedMs > 0 && !isPreciseRoundTrip(requestedMs) ? ORDINARY_TIMERS_MS : 0;
-  const toleranceMs = TOLERANCE.ms + TOLERANCE.share * requestedMs + timersMs;
+  const toleranceMs = TOLERANCE.ms + TOLERANCE.share * requestedMs;
   return Math.abs(measuredMs - requestedMs) > toleranceMs || measuredMs < requestedMs / 2;
 }
 

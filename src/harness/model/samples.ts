@@ -447,6 +447,8 @@ export interface Environment extends MachineEnvironment {
   readonly roundTrips?: readonly MeasuredRoundTrip[];
   /** The revision of the definition of open-loop latencies. Absent up to release 0.4.0, which had the first. */
   readonly latencyRevision?: number;
+  /** The revision of the timers that delay links. Absent up to release 0.10.0, which had the first. */
+  readonly delayRevision?: number;
 }
 
 /** The linearizable reads that were answered too soon for their member to have asked a quorum. */

@@ -336,7 +336,7 @@ export interface PlanFingerprint {
   readonly id: string;
   /** A hash for each top-level key that is not at its default, to tell what an edit changed. */
   readonly keys: Readonly<Record<string, string>>;
-  /** Set for a shipped plan that has changed since the releases that recorded no fingerprint. */
+  /** Set for a plan that measures something else than it did in the releases that recorded no fingerprint. */
   readonly isRevised?: true;
 }
 

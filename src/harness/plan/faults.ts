@@ -75,8 +75,6 @@ export interface FaultSpec<Settings = unknown> {
   readonly targetCommands?: readonly Action[];
   /** The fault slows links down, but stops no member and cuts none off. */
   readonly onlyDelays?: true;
-  /** @internal Whether the fault delays links with the embedded proxy's precise timers. Default: false. */
-  hasPreciseDelay?(settings: Settings): boolean;
   /** The fault holds up a member, or one of its threads, while its clock keeps running. */
   readonly pauses?: true;
   /** On an application's instance, the fault makes its leases end, so it can last `until: lease-expired`. */

@@ -1,6 +1,6 @@
 /** The `latency` toxic, and `precise_latency`, an extension that Shopify's server lacks. */
 import type { Timer } from "../../env/clock.ts";
-import { type Chunk, type Held, NOTHING_HELD, type Stage, type StagePort, type ToxicKind, timerAt } from "./stage.ts";
+import { type Chunk, type Held, NOTHING_HELD, type Stage, type StagePort, type ToxicKind } from "./stage.ts";
 
 /** With 32 KiB chunks this allows 32 MiB in flight per direction, so that latency alone does not limit throughput. */
 const QUEUE_MAX_CHUNKS = 1024;
@@ -12,26 +12,22 @@ const QUEUE_MAX_CHUNKS = 1024;
 export const LATENCY: ToxicKind = {
   type: "latency",
   attributeNames: ["latency", "jitter"],
-  start: (port, { latency = 0, jitter = 0 }) =>
-    new LatencyStage(port, { isPrecise: false, nextDelayMs: () => drawDelay(latency, jitter, port) }),
+  isDelay: true,
+  start: (port, { latency = 0, jitter = 0 }) => new LatencyStage(port, () => drawDelay(latency, jitter, port)),
 };
 
-/** Like `latency`, but in microseconds, and on the precise clock. */
+/** Like `latency`, but in microseconds. */
 export const PRECISE_LATENCY: ToxicKind = {
   type: "precise_latency",
   attributeNames: ["latency_us", "jitter_us"],
+  isDelay: true,
   start: (port, { latency_us: latency = 0, jitter_us: jitter = 0 }) =>
-    new LatencyStage(port, { isPrecise: true, nextDelayMs: () => drawDelay(latency, jitter, port) / 1000 }),
+    new LatencyStage(port, () => drawDelay(latency, jitter, port) / 1000),
 };
 
 /** A random delay, as an integer in the unit of the arguments. */
 function drawDelay(latency: number, jitter: number, { prng }: StagePort): number {
   return jitter <= 0 ? latency : latency - jitter + Math.floor(prng.float() * 2 * jitter);
-}
-
-interface Timing {
-  readonly isPrecise: boolean;
-  nextDelayMs(): number;
 }
 
 interface Delayed {
@@ -41,16 +37,16 @@ interface Delayed {
 
 class LatencyStage implements Stage {
   readonly #port: StagePort;
-  readonly #timing: Timing;
+  readonly #nextDelayMs: () => number;
   #queue: Delayed[] = [];
   #head = 0;
   #lastDueMs = Number.NEGATIVE_INFINITY;
   #ended = false;
   #timer: Timer | null = null;
 
-  constructor(port: StagePort, timing: Timing) {
+  constructor(port: StagePort, nextDelayMs: () => number) {
     this.#port = port;
-    this.#timing = timing;
+    this.#nextDelayMs = nextDelayMs;
   }
 
   get full(): boolean {
@@ -58,7 +54,7 @@ class LatencyStage implements Stage {
   }
 
   receive(chunk: Chunk): void {
-    this.#lastDueMs = Math.max(this.#lastDueMs, chunk.readAtMs + this.#timing.nextDelayMs());
+    this.#lastDueMs = Math.max(this.#lastDueMs, chunk.readAtMs + this.#nextDelayMs());
     this.#queue.push({ chunk, dueMs: this.#lastDueMs });
     this.#release();
   }
@@ -97,7 +93,7 @@ class LatencyStage implements Stage {
       if (this.#ended) this.#port.end();
       return;
     }
-    this.#timer = timerAt(this.#port, next.dueMs, this.#timing.isPrecise, () => {
+    this.#timer = this.#port.preciseClock.after(next.dueMs - this.#port.clock.monotonicMs(), () => {
       this.#timer = null;
       this.#release();
     });

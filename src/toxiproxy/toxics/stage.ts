@@ -1,6 +1,6 @@
 /** The interfaces that a toxic implements. */
 import type { Prng } from "../../base/prng.ts";
-import type { Clock, Timer } from "../../env/clock.ts";
+import type { Clock } from "../../env/clock.ts";
 
 /** A piece of the byte stream. `readAtMs` is the monotonic time at which it was read, plus any latency added so far. */
 export interface Chunk {
@@ -36,14 +36,8 @@ export interface Stage {
 
 export interface Clocks {
   readonly clock: Clock;
-  /** Tells the same time. Its timers keep fractions of a millisecond, but cost more CPU. */
+  /** Tells the same time. Its timers keep fractions of a millisecond, and run only for a kind that `isDelay`. */
   readonly preciseClock: Clock;
-}
-
-/** Runs `action` at the monotonic time `dueMs`. Unless `isPrecise`, the wait is rounded up to whole milliseconds. */
-export function timerAt({ clock, preciseClock }: Clocks, dueMs: number, isPrecise: boolean, action: () => void): Timer {
-  const leftMs = Math.max(0, dueMs - clock.monotonicMs());
-  return isPrecise ? preciseClock.after(leftMs, action) : clock.after(Math.ceil(leftMs), action);
 }
 
 /** A stage's output and dependencies. */
@@ -69,6 +63,8 @@ export interface ToxicKind {
   readonly type: string;
   /** All attributes are integers and default to 0. */
   readonly attributeNames: readonly string[];
+  /** The toxic imitates the time that data takes on a network, so it sets its timers on the precise clock. */
+  readonly isDelay?: boolean;
   /** Removing the toxic closes all its connections, regardless of toxicity. */
   readonly closesOnRemoval?: boolean;
   /** Connections opened while the toxic exists in either direction end with a TCP reset, regardless of toxicity. */

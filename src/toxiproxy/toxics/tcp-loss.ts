@@ -8,7 +8,6 @@ import {
   type Stage,
   type StagePort,
   type ToxicKind,
-  timerAt,
 } from "./stage.ts";
 import { TcpSender } from "./tcp-sender.ts";
 
@@ -17,18 +16,18 @@ const QUEUE_MAX_CHUNKS = 1024;
 /**
  * Loses `ppm` of a million segments on a link whose round trip takes `rtt` ms, and holds up the stream as TCP would: no
  * byte is lost or reordered. `TcpSender` decides when a lost segment is sent again. `rtt_us` overrides `rtt` with
- * microseconds, and selects the precise clock.
+ * microseconds.
  */
 export const TCP_LOSS: ToxicKind = {
   type: "tcp_loss",
   attributeNames: ["ppm", "rtt", "rtt_us"],
+  isDelay: true,
   start: (port, attributes) => new LossStage(port, attributes),
 };
 
 class LossStage implements Stage {
   readonly #port: StagePort;
   readonly #sender: TcpSender;
-  readonly #isPrecise: boolean;
   /** Each chunk waits until `segments` of the stream are delivered. */
   readonly #queue: { readonly chunk: Chunk; readonly segments: number }[] = [];
   /** The traffic of the current second. */
@@ -39,8 +38,7 @@ class LossStage implements Stage {
   constructor(port: StagePort, { ppm = 0, rtt = 0, rtt_us: rttUs = 0 }: Attributes) {
     const probability = ppm / 1e6;
     this.#port = port;
-    this.#isPrecise = rttUs > 0;
-    this.#sender = new TcpSender(this.#isPrecise ? rttUs / 1000 : rtt, () => {
+    this.#sender = new TcpSender(rttUs > 0 ? rttUs / 1000 : rtt, () => {
       const isLost = port.prng.float() < probability;
       if (isLost) port.countLoss();
       return isLost;
@@ -96,10 +94,10 @@ class LossStage implements Stage {
 
   /** Only a held chunk needs a timer. Otherwise the sender catches up when the next chunk comes. */
   #schedule(): void {
-    const { clock } = this.#port;
+    const { clock, preciseClock } = this.#port;
     this.#timer?.cancel();
     if (this.#queue.length > 0) {
-      this.#timer = timerAt(this.#port, this.#sender.nextStepMs, this.#isPrecise, () => {
+      this.#timer = preciseClock.after(this.#sender.nextStepMs - clock.monotonicMs(), () => {
         this.#advanceTo(clock.monotonicMs());
         this.#schedule();
       });

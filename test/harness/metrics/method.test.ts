@@ -83,6 +83,20 @@ test("two stored runs are alike in the metrics that their difference in method d
   assert.deepEqual(alike(runOf(EMBEDDED)), metrics.slice(2));
 });
 
+test("a run whose delays had ordinary timers is unlike one with precise timers, but like another of its release", () => {
+  const metrics = ["put.steady.p50", "put.steady.errors"];
+  const run = (rtt: string, delayRevision?: number) => {
+    const { plan, samples } = runOf(EMBEDDED, { phases: [STEADY], topology: { sites: ["east", "west"], rtt } });
+    return { plan, samples: { ...samples, environment: { ...samples.environment, delayRevision } } };
+  };
+  const alike = (a, b) => metrics.filter((name) => isMeasuredAlike(name, a, b));
+  assert.deepEqual(alike(run("10ms"), run("10ms", 2)), metrics.slice(1));
+  assert.deepEqual(alike(run("2ms", 2), run("10ms")), metrics.slice(1));
+  assert.deepEqual(alike(run("2ms"), run("10ms", 2)), metrics);
+  assert.deepEqual(alike(run("10ms"), run("10ms")), metrics);
+  assert.deepEqual(alike(run("10ms", 2), run("10ms", 2)), metrics);
+});
+
 test("an outage starts a new series only in a plan with an idle step", () => {
   const revisionWith = (open: object) =>
     methodOf("put.run.outage", runOf(EMBEDDED, { phases: [{ ...STEADY, open }] })).revision;

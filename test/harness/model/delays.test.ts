@@ -5,12 +5,12 @@ import { isDelayFarOff, isFarOff } from "../../../src/harness/model/delays.ts";
 import { roundTripWarning } from "../../../src/harness/model/round-trip-warning.ts";
 import { durationOrOff, durationOrZero } from "../../../src/harness/plan/duration.ts";
 
-test("a round trip is far off beyond 0.4 ms plus a quarter and the lateness of ordinary timers, or below half", () => {
+test("a round trip is far off beyond 0.4 ms plus a quarter, or below half", () => {
   for (const [requestedMs, near, far] of [
     [1.2, 1.89, 1.91],
     [4, 2.61, 2.59],
-    [10, 14.8, 15],
-    [40, 52.3, 52.5],
+    [10, 12.8, 13],
+    [40, 50.3, 50.5],
     [40, 29.7, 29.5],
     [40.5, 51, 51.1],
     [0.3, 0.15, 0.14],

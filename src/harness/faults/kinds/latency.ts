@@ -10,7 +10,7 @@ import { drawInstance, withSettings } from "../../apps/faults/ranges.ts";
 import { isMember } from "../../cluster/cluster.ts";
 import { LAGGING_CLIENT } from "../../model/activities.ts";
 import { DELAY, type LinkFault } from "../../model/consequence.ts";
-import { type Delay, isDelayFarOff, isPreciseDelay, WHOLE_MILLISECONDS } from "../../model/delays.ts";
+import { type Delay, isDelayFarOff, WHOLE_MILLISECONDS } from "../../model/delays.ts";
 import type { FaultMetric } from "../../model/events.ts";
 import { formatDuration } from "../../model/format.ts";
 import { MEMBER_ROLES } from "../../model/plan.ts";
@@ -142,7 +142,6 @@ export const LATENCY: BuiltInFault<Latency> = {
   flaps: true,
   settings,
   onlyDelays: true,
-  hasPreciseDelay: isPreciseDelay,
   refuseRole(latency, role) {
     const unverifiable = `a delay is verified through etcd's API, which ${role.name} does not serve; use \`between: members\` on the role that connects to it`;
     return whyNoSuchLink(latency, role) ?? (role.hasApi ? null : unverifiable);
@@ -191,8 +190,8 @@ export const LATENCY: BuiltInFault<Latency> = {
   validate: selectionErrors,
   async inject(requested, context) {
     const { name, recordRoundTrips } = context;
-    const isPrecise = isPreciseDelay(requested) && (await context.toxiproxy.isEmbedded());
-    const latency = isPrecise ? requested : inWholeMilliseconds(requested);
+    const isEmbedded = await context.toxiproxy.isEmbedded();
+    const latency = isEmbedded ? requested : inWholeMilliseconds(requested);
     const { links, members, text } = await selectLinks(latency, context);
     const measure = await roundTripMeter(latency, members, context);
     const present = context.cluster.members.map((member) => member.name);
@@ -200,7 +199,7 @@ export const LATENCY: BuiltInFault<Latency> = {
     const measureBaseline = (): Promise<RoundTrips> => measure(AbortSignal.timeout(BASELINE_TIMEOUT_MS));
     const before = await measureBaseline();
     recordRoundTrips("before", before);
-    const toxics = toxicsOf(latency, isPrecise).map((toxic) => links.map(placed(toxic, name)));
+    const toxics = toxicsOf(latency, isEmbedded).map((toxic) => links.map(placed(toxic, name)));
     for (const each of toxics) await addToxics(context, each);
     // A quorum can avoid one link or site, and the sites' own round trips could pass for the delay.
     const isAvoidable = isOneLink(latency.between) || isSiteChoice(latency.member);
@@ -233,7 +232,7 @@ export const LATENCY: BuiltInFault<Latency> = {
         }
       },
       async verifyAtEnd() {
-        const excess = isPrecise ? await excessDelayMetric(latency, toxics.flat(), context.toxiproxy) : null;
+        const excess = await excessDelayMetric(latency, toxics.flat(), context.toxiproxy);
         if (excess !== null) context.metric(excess);
         const result = (await whyUnused()) ?? (await whyNoTraffic?.());
         if (result !== undefined) return result;
@@ -297,9 +296,9 @@ function linkFaultOf(
  * The Toxiproxy toxics for these settings. Their order matters: a latency toxic placed after the bandwidth toxic would
  * count the transfer time as part of its delay.
  */
-function toxicsOf({ delayMs, jitterMs, kilobytesPerSecond }: Latency, isPrecise: boolean): readonly ToxicSettings[] {
+function toxicsOf({ delayMs, jitterMs, kilobytesPerSecond }: Latency, isEmbedded: boolean): readonly ToxicSettings[] {
   return [
-    ...(delayMs === 0 ? [] : [delayToxic({ delayMs, jitterMs }, isPrecise)]),
+    ...(delayMs === 0 ? [] : [delayToxic({ delayMs, jitterMs }, isEmbedded)]),
     ...(kilobytesPerSecond === null ? [] : [{ type: "bandwidth", attributes: { rate: kilobytesPerSecond } } as const]),
   ];
 }

@@ -3,7 +3,6 @@
 import { z } from "zod";
 import { sum } from "../../../base/sum.ts";
 import { DELAY } from "../../model/consequence.ts";
-import { isPreciseRoundTrip } from "../../model/delays.ts";
 import { rttMsBetween } from "../../model/topology.ts";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
@@ -63,7 +62,7 @@ export const PACKET_LOSS: BuiltInFault<PacketLoss> = {
       const attributes = {
         ppm: Math.round(loss.percent * 10_000),
         rtt: Math.round(rttMs),
-        ...(isPreciseRoundTrip(rttMs) && { rtt_us: Math.round(rttMs * 1000) }),
+        rtt_us: Math.round(rttMs * 1000),
       };
       const toxic = { type: "tcp_loss", name: `${name}-loss-${stream}`, attributes, stream, toxicity: 1 } as const;
       return { proxy, toxic, link: { from, to, rttMs } };

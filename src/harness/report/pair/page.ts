@@ -1,7 +1,7 @@
 /** Assembles the pair report, which compares two runs. */
 
 import { busyHost } from "../../metrics/indicative.ts";
-import { hasOpenLoop } from "../../metrics/method.ts";
+import { hasOpenLoop, runWithLateDelays } from "../../metrics/method.ts";
 import { commitText, labelledBuildText } from "../../model/build.ts";
 import { formatDuration } from "../../model/format.ts";
 import { FLAME_STYLE } from "../difference/flame.ts";
@@ -135,6 +135,11 @@ function methodWarnings(pair: RunPair): readonly string[] {
       `${older} is from an earlier faultline, whose open-loop latencies include up to 1 ms of its timer, so they are not comparable.`,
     );
   }
+  const late = runWithLateDelays(...pair);
+  if (late !== undefined)
+    warnings.push(
+      `${late === pair[0] ? "A" : "B"} is from an earlier faultline, whose proxy added about 1 ms to a delay in each direction, so their latency, throughput and CPU time are not comparable.`,
+    );
   return warnings;
 }
 

@@ -11,7 +11,7 @@ import { LEASES } from "../../load/kinds/leases/kind.ts";
 import { hasHealthyInterval } from "../../metrics/healthy.ts";
 import { plannedIntervalNames } from "../../metrics/known.ts";
 import { withSaturationCauses } from "../../metrics/limits.ts";
-import { LATENCY_REVISION } from "../../metrics/method.ts";
+import { DELAY_REVISION, LATENCY_REVISION } from "../../metrics/method.ts";
 import { hasOpenLoopInterval } from "../../metrics/open-loop.ts";
 import { placesOf, plannedMembers } from "../../metrics/places.ts";
 import { hasCompleteWatchers } from "../../metrics/received-events.ts";
@@ -98,6 +98,7 @@ export function environmentOf(
     ...(hasProxyContainer(subject.plan) && { hasProxyContainer: true }),
     ...(roundTrips && { roundTrips }),
     latencyRevision: LATENCY_REVISION,
+    delayRevision: DELAY_REVISION,
   };
 }
 

@@ -217,6 +217,7 @@ const environment = z.object({
   proxy: text,
   roundTrips: z.array(z.object({ requestedMs: number, measuredMs: number.nullable() })).optional(),
   latencyRevision: number.optional(),
+  delayRevision: number.optional(),
 });
 
 /** The first line of unfinished.jsonl. */

@@ -2,16 +2,16 @@
 
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { isPreciseRoundTrip } from "../../model/delays.ts";
+import { hadLateTimers, hadPreciseTimers } from "../../model/earlier-timers.ts";
 import { inOldSpelling, PLAN_POSITION } from "../../model/old-spellings.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 import type { PlanFingerprint } from "../../model/suite-run.ts";
-import { siteRttsMs } from "../../model/topology.ts";
 import { isFields, type SchemaNode } from "../../plan/json-schema.ts";
 import { parsePlan } from "../../plan/plan.ts";
 import { fromStoredPlan, withoutDefaults } from "../../plan/record.ts";
-import { type PlanKinds, planSchemas } from "../../plan/schema.ts";
-import { BUILT_IN } from "../../registry.ts";
+import { planSchemas } from "../../plan/schema.ts";
+import { BUILT_IN, type Registry } from "../../registry.ts";
+import { spareCount } from "../../run/launch/extra-targets.ts";
 
 /** The keys that label or evaluate a run without changing its load. Each target has its own series anyway. */
 const UNMEASURED_KEYS = ["name", "description", "target", "seed", "checks", "failOnLog", "thresholds", "plugins"];
@@ -29,21 +29,16 @@ const RELEASED_IDS = `
  * Hashes the settings that differ from their defaults, in their old spellings. A later faultline thus gets the same
  * fingerprint after it adds or renames a setting.
  */
-export function fingerprintOf(plan: Plan, kinds: PlanKinds): PlanFingerprint {
+export function fingerprintOf(plan: Plan, kinds: Registry): PlanFingerprint {
   const { json } = planSchemas(kinds);
   const written = withoutDefaults(fromStoredPlan(normalized(plan), json, kinds.targets), json);
   const settings = inOldSpelling(written, PLAN_POSITION) as SchemaNode;
   const measured = Object.entries(settings).filter(([key]) => !UNMEASURED_KEYS.includes(key));
   const keys = Object.fromEntries(measured.map(([key, value]) => [key, hashOf(value)]));
-  // Up to 0.6.0, short delays took longer than a plan asked for, so those results are no baseline for the same plan.
-  const id = hashOf(hasPreciseDelays(plan, kinds) ? [keys, "precise delays"] : keys);
-  return { id, keys };
-}
-
-function hasPreciseDelays({ proxy, topology, faults }: Plan, kinds: PlanKinds): boolean {
-  if (proxy === "toxiproxy") return false;
-  if (topology !== undefined && siteRttsMs(topology).some(isPreciseRoundTrip)) return true;
-  return faults.some(({ fault }) => kinds.faults.find(({ name }) => name === fault.kind)?.hasPreciseDelay?.(fault));
+  // Earlier releases took longer for these delays than a plan asked for, so their results are no baseline for it.
+  if (hadLateTimers(plan, spareCount(plan, kinds)))
+    return { id: hashOf([keys, "only precise delays"]), keys, isRevised: true };
+  return { id: hashOf(hadPreciseTimers(plan) ? [keys, "precise delays"] : keys), keys };
 }
 
 /** Whether the shipped plan in `file` measures something else than it did in the releases without fingerprints. */

@@ -57,17 +57,16 @@ async function sites(t: TestContext, topology = TOPOLOGY) {
 
 test("only the links between sites are delayed, by half the round trip in each direction", async (t) => {
   const { cluster } = await sites(t);
-  type Proxies = Record<string, { readonly toxics: readonly { readonly attributes: { readonly latency?: number } }[] }>;
-  const proxies = (await (await fetch(`${cluster.proxyUrl}/proxies`)).json()) as Proxies;
+  const proxies = await (await fetch(`${cluster.proxyUrl}/proxies`)).json();
   const delays = Object.entries(proxies).flatMap(([name, { toxics }]) =>
-    toxics.length === 0 ? [] : [[name, toxics.flatMap(({ attributes }) => attributes.latency ?? [])]],
+    toxics.length === 0 ? [] : [[name, toxics.flatMap(({ attributes }) => attributes.latency_us ?? [])]],
   );
   assert.deepEqual(Object.fromEntries(delays), {
-    "client-n2": [21, 20],
-    "peer-n1-n2": [21, 20],
-    "peer-n2-n1": [20, 21],
-    "peer-n2-n3": [21, 20],
-    "peer-n3-n2": [20, 21],
+    "client-n2": [20_500, 20_500],
+    "peer-n1-n2": [20_500, 20_500],
+    "peer-n2-n1": [20_500, 20_500],
+    "peer-n2-n3": [20_500, 20_500],
+    "peer-n3-n2": [20_500, 20_500],
   });
 });
 

@@ -89,6 +89,18 @@ test("runs on different paths, or with different definitions of latency, cannot 
   assert.match(pageWith(runWith("embedded toxiproxy 3, peers dialled through SOCKS5")), /is within the noise of/);
 });
 
+test("a run from before the precise timers cannot be compared with a later one", () => {
+  const runWith = (delayRevision?: number): typeof example => ({
+    ...example,
+    plan: { ...example.plan, topology: { sites: ["east", "west"], rttMs: 40 } },
+    samples: { ...example.samples, environment: { ...example.samples.environment, delayRevision } },
+  });
+  assert.match(
+    readFileSync(beside(runWith(2), runWith()), "utf8"),
+    /cannot be compared with.*B is from an earlier faultline, whose proxy added about 1 ms/s,
+  );
+});
+
 test("the metrics of an interval in which different sites led are marked as unlike work", () => {
   const ledBy = (member: string): typeof example => ({
     ...example,

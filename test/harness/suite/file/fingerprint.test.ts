@@ -99,21 +99,54 @@ test("settings that a later release adds leave the fingerprint alone", () => {
   assert.deepEqual(of(`${PLAN}extra: { count: 1 }`, after), of(`${PLAN}extra: { count: 1 }`, before));
 });
 
-test("only plans with short or fractional delays lose the fingerprint that 0.6.0 gave them", () => {
-  const kept = [
-    ["topology: { sites: [a, b, c], rtt: 10ms }", "3b23b978"],
-    ["topology: { sites: [a, b, c], rtt: 41ms, links: { a/b: 0ms } }", "e1469db8"],
-    ["  - { phase: steady, latency: { between: members, delay: 5ms, jitter: 2ms } }", "52a044b0"],
-    ["  - { phase: steady, latency: { between: members, kilobytesPerSecond: 100 } }", "f2f7c324"],
-    ["proxy: toxiproxy\ntopology: { sites: [a, b, c], rtt: 2ms }", "3524b37e"],
-  ];
-  const restarted = [
-    ["topology: { sites: [a, b, c], rtt: 9ms }", "457382ce"],
-    ["topology: { sites: [a, b, c], rtt: 1.2ms }", "a45acf02"],
-    ["topology: { sites: [a, b, c], rtt: 40ms, links: { a/b: 2ms } }", "445ccce3"],
-    ["  - { phase: steady, latency: { between: members, delay: 4ms } }", "ccb40611"],
-    ["  - { phase: steady, latency: { between: members, delay: 20ms, jitter: 0.5ms } }", "c6e25b7a"],
-  ];
-  for (const [added, released] of kept) assert.equal(of(PLAN + added).id, released, added);
-  for (const [added, released] of restarted) assert.notEqual(of(PLAN + added).id, released, added);
+const fault = (text: string): string => `  - { phase: steady, ${text} }\n`;
+const loss = (between: string): string => fault(`packet-loss: { between: ${between}, percent: 1 }`);
+const sites = (text: string): string => `topology: { sites: [a, b, c], ${text} }\n`;
+const TWO_SITES_USED = `members: 2\n${sites("rtt: 40ms, links: { a/b: 2ms }")}`;
+
+test("a plan whose delays keep their timers keeps the fingerprint that 0.10.0 gave it", () => {
+  for (const [added, released] of [
+    [sites("rtt: 9ms"), "effc4ffb"],
+    [sites("rtt: 1.2ms"), "18ea551c"],
+    [sites("rtt: 10.001ms"), "324f7969"],
+    [sites("rtt: 40ms, links: { a/b: 1ms, b/c: 1ms, a/c: 1ms }"), "f122c21f"],
+    [TWO_SITES_USED, "012ac03d"],
+    [`proxy: toxiproxy\n${sites("rtt: 40ms")}`, "222a878f"],
+    [`proxy: toxiproxy\n${sites("rtt: 2ms")}`, "3524b37e"],
+    [fault("latency: { between: members, delay: 4ms }"), "8b7d853e"],
+    [fault("latency: { between: members, delay: 20ms, jitter: 0.5ms }"), "97b56bc7"],
+    [fault("latency: { between: members, kilobytesPerSecond: 100 }"), "f2f7c324"],
+    [loss("members") + sites("rtt: 2ms"), "d05fff06"],
+    [loss("clients, member: n2") + sites("rtt: 2ms, clients: a"), "7a01bb0d"],
+    [`${loss("a/b")}members: 5\n${sites("rtt: 2ms")}`, "25cfbca7"],
+    [fault("nemesis: { kinds: { kill: 1, latency: 0 } }"), "f46727a5"],
+  ]) {
+    const { id, isRevised } = of(PLAN + added);
+    assert.deepEqual([id, isRevised], [released, undefined], added);
+  }
+});
+
+test("a plan that had an ordinary timer in 0.10.0 starts a new series, also beside precise ones", () => {
+  for (const [added, released] of [
+    [sites("rtt: 10ms"), "3b23b978"],
+    [sites("rtt: 41ms, links: { a/b: 0ms }"), "e1469db8"],
+    [sites("rtt: 40ms, links: { a/b: 2ms }"), "7875833e"],
+    [fault("grow: { by: 1 }") + TWO_SITES_USED, "19aed339"],
+    [fault("latency: { between: members, delay: 5ms, jitter: 2ms }"), "52a044b0"],
+    [fault("latency: { between: clients, delay: 20ms }") + sites("rtt: 2ms"), "2219ea2a"],
+    [fault("latency: { between: members, delay: 2ms }") + sites("rtt: 40ms"), "595f40dd"],
+    [loss("members"), "cd58845f"],
+    [loss("clients") + sites("rtt: 2ms"), "3d573a82"],
+    [`${loss("members")}members: 5\n${sites("rtt: 2ms")}`, "2e46742a"],
+    [fault("nemesis: {}"), "0e34d4ab"],
+    [fault("nemesis: { kinds: { packet-loss: 1 } }"), "937db90b"],
+  ]) {
+    const { id, isRevised } = of(PLAN + added);
+    assert.notEqual(id, released, added);
+    assert.equal(isRevised, true, "nor does it continue a history without fingerprints");
+  }
+});
+
+test("the fingerprint of a plan with such a delay is as stable as any other", () => {
+  assert.equal(of(PLAN + sites("rtt: 10ms")).id, "994bbd73");
 });
