@@ -46,9 +46,9 @@ export function isDelayFarOff(requestedMs: number, actualMs: number): boolean {
   return isFarOff({ requestedMs: 2 * requestedMs, measuredMs: 2 * actualMs });
 }
 
-/** Such as "1.2 ms (measured 1.41 ms)". */
+/** Such as "1.2 ms (measured 1.41 ms before the load)". */
 export function roundTripText(rttMs: number, measured: readonly MeasuredRoundTrip[] = []): string {
   const trip = measured.find(({ requestedMs }) => requestedMs === rttMs);
   if (trip === undefined) return `${rttMs} ms`;
-  return `${rttMs} ms (${trip.measuredMs === null ? "not measured" : `measured ${trip.measuredMs} ms`})`;
+  return `${rttMs} ms (${trip.measuredMs === null ? "not measured" : `measured ${trip.measuredMs} ms before the load`})`;
 }

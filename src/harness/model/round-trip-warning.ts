@@ -23,7 +23,7 @@ function farOffSentences(trips: readonly MeasuredRoundTrip[], path: NetworkPath 
   const values = trips.map(({ requestedMs, measuredMs }) => `${measuredMs} ms instead of ${requestedMs} ms`);
   const isProxyTooCoarse = path === "toxiproxy" && trips.some(({ requestedMs }) => isShortRoundTrip(requestedMs));
   const advice = isProxyTooCoarse ? WHOLE_MILLISECONDS : BUSY_HOST;
-  return [`Round trips between sites took ${values.join(", and ")}; ${advice}`];
+  return [`Before the load, round trips between sites took ${values.join(", and ")}; ${advice}`];
 }
 
 function unmeasuredSentences(trips: readonly MeasuredRoundTrip[]): readonly string[] {

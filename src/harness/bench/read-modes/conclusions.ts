@@ -106,7 +106,7 @@ function answerText(cluster: ClusterResult): string {
 function roundTripCaveat({ roundTrips }: ClusterResult): string {
   const values = roundTrips.filter(isFarOff).map(({ measuredMs }) => `${measuredMs} ms`);
   const caveats = [
-    ...(values.length > 0 ? [`measured round trips of ${values.join(" and ")}`] : []),
+    ...(values.length > 0 ? [`round trips that took ${values.join(" and ")} before the load`] : []),
     ...(roundTrips.some(lacksMeasurement) ? ["round trips that could not be measured"] : []),
   ];
   return caveats.length === 0 ? "" : `, at ${caveats.join(", and at ")}`;

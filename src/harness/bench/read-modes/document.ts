@@ -313,7 +313,7 @@ function subjectText(cluster: ClusterResult): string {
   return `${target}, ${plural(members, "member")}${sites}${distanceText(cluster)}`;
 }
 
-/** Such as ", round trips of 1.2 ms (measured 1.31 ms)". Empty for a single member. */
+/** Such as ", round trips of 1.2 ms (measured 1.31 ms before the load)". Empty for a single member. */
 function distanceText({ members, delayMs, roundTrips }: ClusterResult): string {
   if (members === 1) return "";
   const requested = roundTrips.length === 0 ? [2 * delayMs] : roundTrips.map(({ requestedMs }) => requestedMs);

@@ -33,12 +33,12 @@ function throughput({ mostPerSecond, driverWasLimit }: ModeMetrics): string {
   return mostPerSecond === null ? NO_VALUE : `${driverWasLimit ? "≥ " : ""}${formatCount(Math.round(mostPerSecond))}`;
 }
 
-/** The measured round trips of the row's cluster, such as " (measured 1.41 ms)". Empty if it has none. */
+/** The measured round trips of the row's cluster, such as " (measured 1.41 ms before the load)". Empty if it has none. */
 function measuredText(row: ModeMetrics, clusters: readonly ClusterResult[]): string {
   const trips = clusters.find((cluster) => clusterText(cluster) === clusterText(row))?.roundTrips ?? [];
   const values = trips.flatMap(({ requestedMs, measuredMs }) => {
     if (measuredMs === null) return [];
     return row.sites === undefined ? `${measuredMs} ms` : `${measuredMs} ms for ${requestedMs} ms`;
   });
-  return values.length === 0 ? "" : ` (measured ${values.join(", ")})`;
+  return values.length === 0 ? "" : ` (measured ${values.join(", ")} before the load)`;
 }

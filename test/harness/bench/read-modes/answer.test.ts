@@ -94,7 +94,7 @@ test("the measured round trip stands beside the requested one, with one warning 
   const documentWith = async (extraRttMs: number) =>
     readModesDocument(await measured({ delaysMs: [0.25, 0.6] }, [], { extraRttMs }), "faultline bench", "out");
   const near = await documentWith(0.25);
-  assert.match(near.page.about, /round trips of 1\.2 ms \(measured 1\.45 ms\)/);
+  assert.match(near.page.about, /round trips of 1\.2 ms \(measured 1\.45 ms before the load\)/);
   assert.deepEqual(headOf(near).warnings, []);
   assert.match(headOf(await documentWith(2)).warnings.join("\n"), /^ts: .* 3\.2 ms instead of 1\.2 ms.*$/);
 });
@@ -178,11 +178,14 @@ slowTest("a stall across the start of the measurement marks what it raised, but 
 
 test("a far-off round trip shows in its cluster's rows, points and answer", async () => {
   const { figures, clusters } = await measured({ delaysMs: [0.25, 20] }, [], { extraRttMs: 2 });
-  assert.match(throughputTable(figures, clusters).rows[0][0], /0\.5 ms round trip \(measured 2\.5 ms\)/);
+  assert.match(
+    throughputTable(figures, clusters).rows[0][0],
+    /0\.5 ms round trip \(measured 2\.5 ms before the load\)/,
+  );
   const { spec, caption } = roundTripChart(clusters[1], clusters);
   for (const { rtt, disturbed } of spec.data.values) assert.equal(disturbed, rtt === 0.5);
-  assert.match(caption, /0\.5 ms \(measured 2\.5 ms\)/);
-  assert.match(conclude(clusters[0]).answer, /at measured round trips of 2\.5 ms\.$/);
+  assert.match(caption, /0\.5 ms \(measured 2\.5 ms before the load\)/);
+  assert.match(conclude(clusters[0]).answer, /at round trips that took 2\.5 ms before the load\.$/);
   assert.doesNotMatch(conclude(clusters[1]).answer, /measured/);
 });
 
