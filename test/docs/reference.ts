@@ -281,7 +281,12 @@ const OWN_LIMITS: Readonly<Record<string, string>> = {
   "view-lag": "10s",
   "lost-holds": "0",
 };
-const SUBJECT_GROUPS = { class: "each class", application: "each application", workload: "lists, leases, locks" };
+const SUBJECT_GROUPS = {
+  class: "each class",
+  serializable: "`get-serializable`, `range-serializable`",
+  application: "each application",
+  workload: "lists, leases, locks",
+};
 const RESTRICTIONS = {
   comparisons: " Only for the limits of `compare`.",
   run: " Only for `run`.",

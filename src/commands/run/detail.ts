@@ -4,7 +4,7 @@ import { labelledBuildText } from "../../harness/model/build.ts";
 import { formatCount, formatDuration, formatMicros, NO_VALUE, plural } from "../../harness/model/format.ts";
 import { OPERATIONS, type OperationClass } from "../../harness/model/operations.ts";
 import { type ClassSummary, type Samples, workloadEntries } from "../../harness/model/samples.ts";
-import type { Verdict } from "../../harness/model/verdict.ts";
+import { classOfReads, type Verdict } from "../../harness/model/verdict.ts";
 import type { Fact, ResultSection, TextBlock } from "../../harness/report/document/result.ts";
 import { classIn, intervalDetails, type LabelledRow, withSides } from "../../harness/report/run/intervals.ts";
 import { classesOf, errorRate, requestRow, tableOf } from "../../harness/report/run/periods.ts";
@@ -17,6 +17,7 @@ import { electionsText } from "../../harness/report/text/impact/failovers.ts";
 import { impactFacts, impactsOf } from "../../harness/report/text/impact/impacts.ts";
 import { type Cell, indicativeText, latencyCell, legendFor, sharedTail } from "../../harness/report/text/indicative.ts";
 import { limitsIn, limitText, rateText } from "../../harness/report/text/limit.ts";
+import { readsName } from "../../harness/report/text/measured/service.ts";
 import { worstPlaceTexts } from "../../harness/report/text/places.ts";
 import { relistFacts } from "../../harness/report/text/relist.ts";
 import { isUnavailable, UNAVAILABLE } from "../../harness/report/text/requests.ts";
@@ -131,7 +132,7 @@ function stalenessTexts(verdict: Verdict): string[] {
     .filter((one) => one.stale > 0 && one.window === "during")
     .map(
       (one) =>
-        `${formatCount(one.stale)} of ${formatCount(one.reads)} serializable reads on ${one.member} from first fault to last heal were at an old revision, ` +
+        `${formatCount(one.stale)} of ${formatCount(one.reads)} ${readsName(classOfReads(one))} on ${one.member} from first fault to last heal were at an old revision, ` +
         `up to ${formatDuration(one.worstNs)} and ${plural(one.worstRevisions, "revision")} behind` +
         (one.outdated === undefined ? "" : `; ${formatCount(one.outdated)} returned an outdated value`),
     );

@@ -1,6 +1,8 @@
 /** When clients learned of each revision and of each key's writes. Staleness is measured against these times. */
+import { assert } from "../../base/assert.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
 import type { Operations } from "../history/operations.ts";
+import { type AcknowledgedWrite, firstMissedNs, type RangeRead } from "./missed-writes.ts";
 import { numbersOf, type Rows, sortedBy } from "./rows.ts";
 
 /** For how many of the latest rises of the revision all acknowledgements are carried to the next epoch. */
@@ -69,6 +71,24 @@ export class Acknowledgements {
     if (acknowledged <= seen) return 0;
     const isAbsentAgain = !this.#operations.hasValue(read) && this.#isDelete(writes[acknowledged - 1] as number);
     return isAbsentAgain ? 0 : startNs - endNs.get(writes[seen] as number);
+  }
+
+  /** The same for reads of ranges, and the first write to any of their keys, be it a creation or a deletion. */
+  rangeAgesNs(reads: Rows): Float64Array {
+    const { endNs, revision } = this.#columns;
+    const ranges = Array.from(reads, (read): RangeRead => {
+      const range = this.#operations.details(read)?.range;
+      assert(range !== undefined, "the read has the bounds of its range", { read });
+      return { from: range.from, to: range.to, revision: revision.get(read) };
+    });
+    const oldest = ranges.reduce((least, range) => Math.min(least, range.revision), Number.POSITIVE_INFINITY);
+    const writes: AcknowledgedWrite[] = [];
+    for (const [key, rows] of this.#writes)
+      for (const row of rows.slice(partitionPoint(rows, (write) => revision.get(write) <= oldest)))
+        writes.push({ key, revision: revision.get(row), endNs: endNs.get(row) });
+    return firstMissedNs(ranges, writes).map((ns, i) =>
+      Math.max(0, this.#operations.startNs.get(reads[i] as number) - ns),
+    );
   }
 
   /**

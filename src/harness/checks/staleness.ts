@@ -3,8 +3,9 @@
 import { partitionPoint } from "../../base/partition-point.ts";
 import { Operations } from "../history/operations.ts";
 import type { OperationRecord } from "../model/history.ts";
+import { readClass } from "../model/operations.ts";
 import { hasArrived, type Split, sideOf } from "../model/sides.ts";
-import type { StalenessSummary } from "../model/verdict.ts";
+import { byClassAndMember, type StalenessSummary } from "../model/verdict.ts";
 import { Acknowledgements, type CarriedAcknowledgements } from "./acknowledgements.ts";
 import { type Epoch, WHOLE_HISTORY } from "./epochs/epoch.ts";
 import { type Rows, rowsWhere, sortedBy } from "./rows.ts";
@@ -23,7 +24,7 @@ interface Lags {
   readonly reads: Rows;
   readonly behindNs: Float64Array;
   readonly revisions: Float64Array;
-  /** For how long the returned value had been outdated; 0 if it was current. */
+  /** For how long the returned value, or any key of a range, had been outdated; 0 if it was current. */
   readonly agesNs: Float64Array;
 }
 
@@ -49,6 +50,8 @@ export function staleness(records: Operations | readonly OperationRecord[], epoc
   const behindNs = new Float64Array(reads.length);
   const revisions = new Float64Array(reads.length);
   const agesNs = new Float64Array(reads.length);
+  /** The positions in `reads` of the ranges at an old revision. */
+  const ranges: number[] = [];
   let known = 0;
   for (let i = 0; i < reads.length; i++) {
     const [calledNs, returned] = [startNs.get(reads[i] as number), revision.get(reads[i] as number)];
@@ -57,18 +60,26 @@ export function staleness(records: Operations | readonly OperationRecord[], epoc
     if (newest <= returned) continue;
     revisions[i] = newest - returned;
     behindNs[i] = calledNs - (rises.atNs[partitionPoint(rises.revisions, (each) => each <= returned)] as number);
-    agesNs[i] = acknowledgements.valueAgeNs(reads[i] as number);
+    if (operations.details(reads[i] as number)?.range !== undefined) ranges.push(i);
+    else agesNs[i] = acknowledgements.valueAgeNs(reads[i] as number);
   }
+  const rangeAgesNs = acknowledgements.rangeAgesNs(Int32Array.from(ranges, (i) => reads[i] as number));
+  for (const [at, i] of ranges.entries()) agesNs[i] = rangeAgesNs[at] as number;
   if (!epoch.isLast) epoch.carry(acknowledgements.carried(reads, epoch.untilNs));
   return { operations, reads, behindNs, revisions, agesNs };
 }
 
 /** A summary that is being counted. */
 type Row<Name extends string> = {
-  -readonly [Field in keyof Omit<StalenessSummary<Name>, "side">]-?: NonNullable<StalenessSummary<Name>[Field]>;
+  -readonly [Field in keyof Omit<StalenessSummary<Name>, "side" | "class">]-?: NonNullable<
+    StalenessSummary<Name>[Field]
+  >;
 };
 
-/** Summarizes the lags per window (by the read's start) and member, in that order. Windows may overlap. */
+/** What tells a row of ranges from one of gets. */
+const OF_RANGES = { class: readClass("range", "serializable") };
+
+/** Summarizes the lags per window (by the read's start), class and member, in that order. Windows may overlap. */
 export function stalenessIn<Name extends string>(
   lags: Lags,
   windows: readonly StalenessWindow<Name>[],
@@ -99,9 +110,12 @@ function summarize<Name extends string>(
     const code = members.get(reads[i] as number);
     const member = texts.members.text(code);
     if (!isCounted(member, startNs.get(reads[i] as number))) continue;
-    const row = rows.get(code) ?? {
+    const isRange = operations.form(reads[i] as number) === "range";
+    const id = 2 * code + Number(isRange);
+    const row = rows.get(id) ?? {
       window: window.name,
       member,
+      ...(isRange && OF_RANGES),
       reads: 0,
       stale: 0,
       worstNs: 0,
@@ -109,7 +123,7 @@ function summarize<Name extends string>(
       outdated: 0,
       worstAgeNs: 0,
     };
-    rows.set(code, row);
+    rows.set(id, row);
     row.reads++;
     if (revisions[i] === 0) continue;
     row.stale++;
@@ -118,5 +132,5 @@ function summarize<Name extends string>(
     if (agesNs[i] !== 0) row.outdated++;
     row.worstAgeNs = Math.max(row.worstAgeNs, agesNs[i] as number);
   }
-  return [...rows.values()].sort((a, b) => (a.member < b.member ? -1 : 1));
+  return [...rows.values()].sort(byClassAndMember);
 }

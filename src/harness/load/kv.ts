@@ -82,7 +82,7 @@ export interface CallHandle {
 }
 
 /**
- * The operations of the mix: linearizable and serializable reads, ranges, puts, deletes, and compare-and-swap
+ * The operations of the mix: gets and ranges in both read modes, puts, deletes, and compare-and-swap
  * transactions against the last observed state of a key, as Kubernetes' API server writes.
  */
 export class KvWorkload {
@@ -184,7 +184,8 @@ export class KvWorkload {
     if (request !== "get") this.#ranges.sent(key, id);
     if (form === "range") {
       const from = this.#ranges.from(key);
-      const range = RangeRequest.create({ key: this.#keys.bytes(from), rangeEnd: this.#ranges.endBytes(from) });
+      const rangeEnd = this.#ranges.endBytes(from);
+      const range = RangeRequest.create({ key: this.#keys.bytes(from), rangeEnd, serializable });
       return connection.unary(RANGE, RangeRequest.encode(range), NO_DEADLINE, done);
     }
     if (conditional) return this.transact(connection, { kind, key, id, target: "mod-revision" }, NO_DEADLINE, done);

@@ -1,5 +1,5 @@
 /** Finds the latencies that the load generator's own delay may have changed. */
-import type { OperationClass } from "../model/operations.ts";
+import { comparedKinds, type OperationClass, readClasses } from "../model/operations.ts";
 import {
   type IntervalSummary,
   type LatencySummary,
@@ -88,7 +88,8 @@ export function indicativeHeadlines({
   | readonly { readonly of: OperationClass | null; readonly measures: readonly string[] }[]
   | null {
   if (overview?.startLag === undefined) return null;
-  const reads = overview.classes.filter((one) => one.class === "get-linearizable" || one.class === "get-serializable");
+  const compared = comparedKinds(overview.classes.map((one) => one.class)).flatMap(readClasses);
+  const reads = overview.classes.filter((one) => compared.includes(one.class));
   return [{ class: null, latency: overview.requests?.latency }, ...reads].flatMap(({ class: of, latency }) => {
     const measures = HEADLINE_MEASURES.filter((measure) => latency?.indicative?.includes(measure));
     return measures.length === 0 ? [] : { of, measures };

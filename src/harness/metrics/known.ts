@@ -121,7 +121,7 @@ function* subjectsIn(
     const sending = phases.filter(({ mix }) => (mix[name] ?? 0) > 0);
     if (sending.length === 0) continue;
     yield { what: name, subject: "class", phases: sending };
-    if (OPERATIONS[name].serializable) yield { what: name, subject: "get-serializable", phases: sending };
+    if (OPERATIONS[name].serializable) yield { what: name, subject: "serializable", phases: sending };
     if (OPERATIONS[name].request !== "put") continue;
     const open = sending.filter(({ loop }) => loop.kind === "open");
     for (const what of ["watch", "watch-lag"]) yield { what, subject: "watch", phases: open };

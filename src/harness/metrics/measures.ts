@@ -74,7 +74,7 @@ const TIME = { unit: "ns", better: "lower", isTimed: true, isComparable: true } 
 const SHARE = { unit: "share", better: "lower", aggregation: "ratio" } as const;
 const OF_REQUESTS = { subjects: ["request", "class", "workload"], byPlace: true } as const;
 const OF_SERIALIZABLE_READS = {
-  subjects: ["get-serializable"],
+  subjects: ["serializable"],
   byPlace: true,
   isComparable: false,
   ifUnmeasured: "no serializable read succeeded in that interval",
@@ -241,7 +241,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     ...EPISODE,
     label: "revision staleness",
     definition:
-      "The longest time for which a newer revision of the store had been acknowledged when a read started. The key that was read need not have changed.",
+      "The longest time for which a newer revision of the store had been acknowledged when a read started. The keys that were read need not have changed.",
     read: (scope) => readStaleness(scope, "worstNs", (values) => Math.max(...values)),
   },
   outdated: {
@@ -249,7 +249,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     ...SHARE,
     label: "outdated values",
     definition:
-      "The share of successful reads that missed a write to their own key that was acknowledged before they started.",
+      "The share of successful reads that missed a write to their own key that was acknowledged before they started. For a range, that is a write to any of its keys, including a creation or a deletion.",
     isTimed: true,
     read: (scope) => readStaleness(scope, "outdated", (values, reads) => sum(values) / reads),
   },
@@ -258,7 +258,8 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     ...OF_SERIALIZABLE_READS,
     ...EPISODE,
     label: "max value age",
-    definition: "The longest time for which a value had been outdated when a read that returned it started.",
+    definition:
+      "The longest time for which a value had been outdated when a read that returned it started. For a range, it counts from the first write that the range missed.",
     read: (scope) => readStaleness(scope, "worstAgeNs", (values) => Math.max(...values)),
   },
   cpu: {

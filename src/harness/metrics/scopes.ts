@@ -2,7 +2,7 @@
 import { sum } from "../../base/sum.ts";
 import type { AppIntervalSummary } from "../model/app-samples.ts";
 import { HEALTHY, type MetricName, OPEN_LOOP, WHOLE_RUN } from "../model/metric.ts";
-import { OPERATION_CLASSES } from "../model/operations.ts";
+import { OPERATION_CLASSES, SERIALIZABLE_CLASSES } from "../model/operations.ts";
 import {
   type IntervalSummary,
   type LatencySummary,
@@ -13,15 +13,15 @@ import {
   type SideSummary,
   workloadEntries,
 } from "../model/samples.ts";
-import type { StalenessSummary, Verdict } from "../model/verdict.ts";
+import { type StalenessSummary, stalenessOf, type Verdict } from "../model/verdict.ts";
 import { largest } from "./server.ts";
 
 /**
- * What a measure is taken of. `class` stands for each operation class, `workload` for each `WorkloadSubject`, and
- * `watch` includes `watch-lag`.
+ * What a measure is taken of. `class` stands for each operation class, `serializable` for each class of serializable
+ * reads, `workload` for each `WorkloadSubject`, and `watch` includes `watch-lag`.
  */
 export type MeasureSubject =
-  "request" | "class" | "get-serializable" | "watch" | "workload" | "member" | "cluster" | "application" | "harness";
+  "request" | "class" | "serializable" | "watch" | "workload" | "member" | "cluster" | "application" | "harness";
 
 /** The part of a verdict that metrics are computed from. */
 export type Staleness = Pick<Verdict, "staleness" | "stretchStaleness" | "sideStaleness">;
@@ -141,9 +141,8 @@ function sidesIn(
       requestsIn(side),
       ...workloadsIn(side),
       { what: "member", subject: "member", peakBytes: side.peakBytes } as const,
+      ...stalenessIn(allReads.filter((row) => row.side === side.name)),
     ];
-    const reads = allReads.filter((row) => row.side === side.name);
-    if (reads.length > 0) subjects.push({ what: "get-serializable", subject: "get-serializable", reads });
     return subjects.map((data) => ({ ...data, place: side.name, side }));
   });
 }
@@ -186,13 +185,17 @@ function watchersOf(what: string, latency: LatencySummary | undefined): SubjectD
 
 /** The serializable reads of all members, and of each place. */
 function readersOf(reads: readonly StalenessSummary<string>[], { total }: Samples): SubjectData[] {
-  const ofPlaces = (total?.places ?? []).map(({ name, members }) => ({
-    place: name,
-    reads: reads.filter(({ member }) => members.includes(member)),
-  }));
-  return [{ reads }, ...ofPlaces]
-    .filter((data) => data.reads.length > 0)
-    .map((data) => ({ what: "get-serializable", subject: "get-serializable", ...data }));
+  const ofPlaces = (total?.places ?? []).flatMap(({ name, members }) =>
+    stalenessIn(reads.filter(({ member }) => members.includes(member))).map((data) => ({ ...data, place: name })),
+  );
+  return [...stalenessIn(reads), ...ofPlaces];
+}
+
+function stalenessIn(rows: readonly StalenessSummary<string>[]): SubjectData[] {
+  return SERIALIZABLE_CLASSES.flatMap((what) => {
+    const reads = stalenessOf(what, rows);
+    return reads.length === 0 ? [] : { what, subject: "serializable", reads };
+  });
 }
 
 /** The whole run's outages for runs of earlier versions, which stored no total: the longest of any interval. */

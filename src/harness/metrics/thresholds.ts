@@ -189,7 +189,7 @@ export function listText(names: readonly string[]): string {
 }
 
 const SENDERS: Readonly<Record<WorkloadSubject, string>> = {
-  list: "`kubernetes` with `listEvery` or `relistAfter` (the lists of a mix are `range`)",
+  list: "`kubernetes` with `listEvery` or `relistAfter` (the lists of a mix are `range` and `range-serializable`)",
   "list-unpaged": "`kubernetes` with `listEvery`",
   grant: "`leases`, `locks`, `campaigns`, or `kubernetes` with `update` in a mix",
   keepalive: "`leases` or `api`",

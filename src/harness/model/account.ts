@@ -63,6 +63,7 @@ const SHAPES: Readonly<Record<KnownShape, Demands>> = {
   update: PUT,
   remove: DELETE,
   range: READ,
+  "range-serializable": LOCAL,
   connect: READ,
   "look-back": PUT,
   rewrite: PUT,

@@ -7,6 +7,8 @@ export interface Operation {
   readonly label: string;
   /** The request kind that is recorded in the history. */
   readonly request: "get" | "put" | "delete";
+  /** What it reads, if that read has a class in each mode. Null for every other class. */
+  readonly read: ReadKind | null;
   /** Whether this is a serializable read, which a member serves locally without a quorum. */
   readonly serializable: boolean;
   /**
@@ -21,6 +23,12 @@ export interface Operation {
   /** Chart colours for the light and the dark theme. */
   readonly colours: readonly [string, string];
 }
+
+/** The reads that have a class in each read mode: of one key, and of a range of keys, which is a list. */
+const READ_KINDS = ["get", "range"] as const;
+export type ReadKind = (typeof READ_KINDS)[number];
+
+export type ReadMode = "linearizable" | "serializable";
 
 /**
  * Variants of a get.
@@ -45,9 +53,9 @@ export const FORMS: readonly Form[] = [...GET_FORMS, ...PUT_FORMS];
 export type Form = GetForm | PutForm;
 
 /** The request type and read mode, by which all results are grouped. */
-export type OperationClass = "get-linearizable" | "get-serializable" | "put" | "delete" | "update" | "remove" | Form;
+export type OperationClass = `get-${ReadMode}` | "range-serializable" | "put" | "delete" | "update" | "remove" | Form;
 
-const SIMPLE = { serializable: false, conditional: false, form: null } as const;
+const SIMPLE = { read: null, serializable: false, conditional: false, form: null } as const;
 const CONDITIONAL = { ...SIMPLE, conditional: true } as const;
 
 /**
@@ -59,6 +67,7 @@ export const OPERATIONS: Readonly<Record<OperationClass, Operation>> = {
     ...SIMPLE,
     label: "linearizable get",
     request: "get",
+    read: "get",
     requires: ["range.key"],
     colours: ["#1f6fd1", "#6aa9f7"],
   },
@@ -66,6 +75,7 @@ export const OPERATIONS: Readonly<Record<OperationClass, Operation>> = {
     ...SIMPLE,
     label: "serializable get",
     request: "get",
+    read: "get",
     serializable: true,
     requires: ["etcd-api", "range.serializable"],
     colours: ["#c2610a", "#f2a154"],
@@ -102,9 +112,20 @@ export const OPERATIONS: Readonly<Record<OperationClass, Operation>> = {
     ...SIMPLE,
     label: "range",
     request: "get",
+    read: "range",
     form: "range",
     requires: ["range.prefix", "range.interval"],
     colours: ["#7a6a00", "#d8c24a"],
+  },
+  "range-serializable": {
+    ...SIMPLE,
+    label: "serializable range",
+    request: "get",
+    read: "range",
+    serializable: true,
+    form: "range",
+    requires: ["etcd-api", "range.serializable", "range.prefix", "range.interval"],
+    colours: ["#5548c8", "#a9a1f5"],
   },
   connect: {
     ...SIMPLE,
@@ -135,6 +156,36 @@ export const OPERATIONS: Readonly<Record<OperationClass, Operation>> = {
 
 /** The classes in table order. The load generator identifies a class by its index here. */
 export const OPERATION_CLASSES: readonly OperationClass[] = Object.keys(OPERATIONS) as OperationClass[];
+
+/** The classes of serializable reads, which have a staleness. */
+export const SERIALIZABLE_CLASSES: readonly OperationClass[] = READ_KINDS.map((kind) =>
+  readClass(kind, "serializable"),
+);
+
+export function readClass(kind: ReadKind, mode: ReadMode): OperationClass {
+  const name = OPERATION_CLASSES.find((one) => OPERATIONS[one].read === kind && readModeOf(one) === mode);
+  if (name === undefined) throw new Error(`no class is a ${mode} ${kind}`);
+  return name;
+}
+
+/** The two classes that a comparison of the read modes sets side by side. */
+export function readClasses(kind: ReadKind): readonly [linearizable: OperationClass, serializable: OperationClass] {
+  return [readClass(kind, "linearizable"), readClass(kind, "serializable")];
+}
+
+/** The kinds of read whose modes a result sets side by side: gets, and ranges if some were serializable. */
+export function comparedKinds(sent: readonly OperationClass[]): readonly ReadKind[] {
+  return READ_KINDS.filter((kind) => kind === "get" || sent.includes(readClass(kind, "serializable")));
+}
+
+/** The kinds of read that `sent` has in both modes. */
+export function kindsInBothModes(sent: readonly (OperationClass | null)[]): readonly ReadKind[] {
+  return READ_KINDS.filter((kind) => readClasses(kind).every((name) => sent.includes(name)));
+}
+
+export function readModeOf(name: OperationClass): ReadMode {
+  return OPERATIONS[name].serializable ? "serializable" : "linearizable";
+}
 
 /** Orders the classes that write before those that only read. */
 export function writesFirst(a: OperationClass, b: OperationClass): number {

@@ -4,6 +4,7 @@ import type { Divergence } from "./divergence.ts";
 import type { Doubt, DoubtCause } from "./doubts.ts";
 import type { PrecedingFault } from "./fault-spans.ts";
 import type { KnownBug } from "./known-bug.ts";
+import type { OperationClass } from "./operations.ts";
 import type { Evidence, Outcome, Status, WaiverName } from "./outcome.ts";
 import type { CheckName } from "./plan.ts";
 import type { WindowSummary } from "./samples.ts";
@@ -173,6 +174,8 @@ export interface UnresponsivePhase {
 export interface StalenessSummary<Window extends string = WindowSummary["name"]> {
   readonly window: Window;
   readonly member: string;
+  /** The class of these reads. Absent for `get-serializable`, so ask `classOfReads`. */
+  readonly class?: OperationClass;
   /** The member's side during these reads. Only the rows of `sideStaleness` have one. */
   readonly side?: Side;
   readonly reads: number;
@@ -181,10 +184,24 @@ export interface StalenessSummary<Window extends string = WindowSummary["name"]>
   /** The longest time by which the acknowledgement of a newer revision preceded the start of a stale read. */
   readonly worstNs: number;
   readonly worstRevisions: number;
-  /** The stale reads that missed an acknowledged write to their own key. Absent in runs of earlier versions. */
+  /** The stale reads that missed an acknowledged write to a key that they read. Absent in runs of earlier versions. */
   readonly outdated?: number;
   /** The longest time by which the acknowledgement of such a write preceded the read. Absent if `outdated` is. */
   readonly worstAgeNs?: number;
+}
+
+export function classOfReads(row: StalenessSummary<string>): OperationClass {
+  return row.class ?? "get-serializable";
+}
+
+/** The rows of one class of serializable reads. */
+export function stalenessOf<Row extends StalenessSummary<string>>(name: OperationClass, rows: readonly Row[]): Row[] {
+  return rows.filter((row) => classOfReads(row) === name);
+}
+
+/** Orders rows by class, and then by member. */
+export function byClassAndMember(a: StalenessSummary<string>, b: StalenessSummary<string>): number {
+  return classOfReads(a).localeCompare(classOfReads(b)) || (a.member < b.member ? -1 : 1);
 }
 
 export interface Verdict extends HasTraits {

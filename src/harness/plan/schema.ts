@@ -195,7 +195,9 @@ const keysSchema = z.strictObject({
     .default(DEFAULT_KEYS.valueBytes)
     .describe("The size of each value, from 16 bytes to 1 MiB, or sizes with weights: `{ 100: 90, 10000: 10 }`."),
   perRange: count(KEYS_MAX)
-    .describe("Number of keys that a `range` reads. Default: 1,000, or all keys if there are fewer.")
+    .describe(
+      "Number of keys that a `range` or a `range-serializable` reads. Default: 1,000, or all keys if there are fewer.",
+    )
     .optional(),
   preload: z
     .literal([true, false, "auto"])

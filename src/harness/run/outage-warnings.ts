@@ -8,6 +8,7 @@ import { measureOf } from "../metrics/measures.ts";
 import { CAMPAIGN_ELECTIONS } from "../model/failover.ts";
 import { formatRoughDuration } from "../model/format.ts";
 import { HEALTHY, type MetricName, splitMetricName } from "../model/metric.ts";
+import { SERIALIZABLE_CLASSES } from "../model/operations.ts";
 import type { Plan, PlannedFault } from "../model/plan.ts";
 import type { Threshold } from "../model/threshold.ts";
 import type { Registry } from "../registry.ts";
@@ -42,9 +43,11 @@ function shortFaultWarning(
   registry: Registry,
 ): string | null {
   // The outage of a single member or of the hit side is meant to last as long as the fault.
-  if (where === HEALTHY || (place !== undefined && place !== "others") || what === "get-serializable") return null;
+  if (where === HEALTHY || (place !== undefined && place !== "others")) return null;
   // Serializable reads succeed without a leader.
-  const needLeader = intervals.filter(({ phase }) => what !== "request" || !phase.mix["get-serializable"]);
+  const needLeader = intervals.filter(
+    ({ phase }) => !SERIALIZABLE_CLASSES.some((name) => what === name || (what === "request" && phase.mix[name])),
+  );
   const failovers = plan.faults.filter(
     (planned) => needLeader.some(({ faults }) => faults.includes(planned.name)) && mayFailOver(planned, plan, registry),
   );

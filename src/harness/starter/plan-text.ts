@@ -104,7 +104,7 @@ function loadText(load: ObservedLoad): string {
       : []),
     ...(hasLists
       ? [
-          `# A read returned ${formatBytes(Math.round(bytesPerRead ?? 0))} on average, so some are lists: move those to \`range\`, and set keys.perRange.`,
+          `# A read returned ${formatBytes(Math.round(bytesPerRead ?? 0))} on average, so some are lists: move those to \`range\` or \`range-serializable\`, and set keys.perRange.`,
         ]
       : []),
     ...(mix.update + mix.remove > 0

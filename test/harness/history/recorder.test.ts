@@ -141,6 +141,7 @@ function requestOf(
   if (kind === "put") return { kind, key, value: String(id) };
   if (kind === "delete") return { kind, key };
   if (kind === "range" || kind === "connect") return { kind: "get", key, serializable: false, form: kind };
+  if (kind === "range-serializable") return { kind: "get", key, serializable: true, form: "range" };
   if (kind === "rewrite") return { kind: "put", key, value: String(id), form: kind };
   if (kind === "look-back") {
     recorder.lookBack(id, one.condition.equals);

@@ -174,7 +174,7 @@ for (const [name, row] of OF_STORE)
   test(`${name} meets no limit with what was not observed`, () => {
     const figures = row.subjects.map(
       (subject) =>
-        `${{ class: "put", workload: "list" }[subject] ?? subject}.run.${name === "percentile" ? "p50" : name}`,
+        `${{ class: "put", serializable: "get-serializable", workload: "list" }[subject] ?? subject}.run.${name === "percentile" ? "p50" : name}`,
     );
     const nothing = runWith({});
     for (const figure of figures) assert.equal(resultOf(figure, nothing).verdict, "inconclusive", figure);

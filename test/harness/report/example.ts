@@ -18,6 +18,7 @@ const SCALE: Readonly<Record<OperationClass, number>> = {
   update: 6,
   remove: 7,
   range: 20,
+  "range-serializable": 19,
   connect: 9,
   "look-back": 8,
   rewrite: 8,

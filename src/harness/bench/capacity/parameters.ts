@@ -1,6 +1,12 @@
 /** The names that `bench capacity --vary` takes besides the paths of settings. */
 import type { Cell } from "../../model/capacity.ts";
-import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../model/operations.ts";
+import {
+  OPERATION_CLASSES,
+  OPERATIONS,
+  type OperationClass,
+  type ReadMode,
+  readClass,
+} from "../../model/operations.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 import { addVaried, type Varied } from "../../plan/grid.ts";
 import { CONNECTIONS_MAX, VALUE_MAX_BYTES, VALUE_MIN_BYTES } from "../../plan/schema.ts";
@@ -55,10 +61,7 @@ const PARAMETERS: readonly Parameter[] = [
   {
     name: "read-mode",
     defaults: READ_MODES,
-    apply: ({ plan, phase }, mode) => {
-      const { "get-linearizable": linearizable = 0, "get-serializable": serializable = 0, ...others } = phase.mix;
-      return { plan, phase: { ...phase, mix: { ...others, [`get-${mode}`]: linearizable + serializable } } };
-    },
+    apply: ({ plan, phase }, mode) => ({ plan, phase: { ...phase, mix: inReadMode(phase.mix, mode as ReadMode) } }),
   },
 ];
 
@@ -96,6 +99,17 @@ export function withCell(load: Load, cell: Cell): Load {
     (result, { name, apply }) => (name in cell ? apply(result, cell[name] as Value) : result),
     load,
   );
+}
+
+/** Gives all gets and all ranges of a mix one mode. */
+function inReadMode(mix: Mix, mode: ReadMode): Mix {
+  const result: Partial<Record<OperationClass, number>> = {};
+  for (const [name, weight] of Object.entries(mix) as [OperationClass, number][]) {
+    const { read } = OPERATIONS[name];
+    const becomes = read === null ? name : readClass(read, mode);
+    result[becomes] = (result[becomes] ?? 0) + weight;
+  }
+  return result;
 }
 
 /** Scales the reads and the writes of a mix separately. A side that the mix lacks gets linearizable gets, or puts. */

@@ -5,7 +5,13 @@ import { measureOf } from "../../metrics/measures.ts";
 import { metricsOf, withTimeouts } from "../../metrics/metrics.ts";
 import { readThresholds, unknownMetricText } from "../../metrics/thresholds.ts";
 import { type Metric, type MetricUnit, OPEN_LOOP, standardName, WHOLE_RUN } from "../../model/metric.ts";
-import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../model/operations.ts";
+import {
+  comparedKinds,
+  OPERATION_CLASSES,
+  OPERATIONS,
+  type OperationClass,
+  readClass,
+} from "../../model/operations.ts";
 import type { Plan } from "../../model/plan.ts";
 import { metricFields } from "../../model/qualifier-fields.ts";
 import { type Qualifier, requalified } from "../../model/qualifiers.ts";
@@ -89,14 +95,18 @@ function mainMetrics(plan: Plan): readonly string[] {
   ].filter((name) => known.has(name));
 }
 
-/** The heaviest write, and the heaviest read of each mode. Pooled, reads that go on would hide writes that stop. */
+/**
+ * The heaviest write, and the heaviest read of each mode, with ranges apart if some are serializable. Pooled, reads that
+ * go on would hide writes that stop.
+ */
 function mainClasses({ phases }: Plan, sent: readonly OperationClass[]): readonly OperationClass[] {
   const open = phases.filter(({ measured, loop }) => measured && loop.kind === "open");
   const weightOf = (name: OperationClass): number => sum(open.map(({ mix }) => mix[name] ?? 0));
+  const compared = comparedKinds(sent);
   const kinds = Map.groupBy(sent, (name) => {
-    const { request, serializable } = OPERATIONS[name];
+    const { request, read } = OPERATIONS[name];
     if (request !== "get") return "write";
-    return serializable ? "serializable" : "linearizable";
+    return read !== null && compared.includes(read) ? name : readClass("get", "linearizable");
   });
   return [...kinds.values()].map((names) => names.reduce((a, b) => (weightOf(b) > weightOf(a) ? b : a)));
 }

@@ -5,7 +5,13 @@
  * counts of the whole run.
  */
 import type { DoubtCause } from "../../model/doubts.ts";
-import type { Checked, CheckResult, Finding, StalenessSummary } from "../../model/verdict.ts";
+import {
+  byClassAndMember,
+  type Checked,
+  type CheckResult,
+  type Finding,
+  type StalenessSummary,
+} from "../../model/verdict.ts";
 import { CHECK_KINDS } from "../catalogue.ts";
 import { Findings, foremostOf, increase, mergeKey } from "../findings.ts";
 import { mergeTolerated } from "../tolerated.ts";
@@ -117,7 +123,7 @@ function addOccurrences(earlier: Finding, later: Finding): Finding {
   };
 }
 
-/** One row for each name, member and side, however often the name recurs. */
+/** One row for each name, class, member and side, however often the name recurs. */
 function mergeStaleness<Name extends string>(rows: readonly StalenessSummary<Name>[]): StalenessSummary<Name>[] {
   const add = (a: StalenessSummary<Name>, b: StalenessSummary<Name>): StalenessSummary<Name> => ({
     ...a,
@@ -129,8 +135,8 @@ function mergeStaleness<Name extends string>(rows: readonly StalenessSummary<Nam
     worstAgeNs: Math.max(a.worstAgeNs ?? 0, b.worstAgeNs ?? 0),
   });
   return [...Map.groupBy(rows, ({ window }) => window).values()].flatMap((ofWindow) =>
-    [...Map.groupBy(ofWindow, ({ member, side }) => `${member} ${side}`).values()]
+    [...Map.groupBy(ofWindow, (row) => `${row.class} ${row.member} ${row.side}`).values()]
       .map((own) => own.reduce(add))
-      .sort((a, b) => (a.member < b.member ? -1 : 1)),
+      .sort(byClassAndMember),
   );
 }

@@ -3,11 +3,14 @@ import type { Method } from "../../../base/codec.ts";
 import { RangeRequest, type TxnRequest } from "../../../proto/gen/etcdserverpb.ts";
 import { KV } from "../../../proto/gen/rpc.ts";
 import { CANCELLED_REASON, NOT_CONNECTED_REASON } from "../../model/history.ts";
+import type { OperationClass } from "../../model/operations.ts";
 
 export interface FailedRead {
   readonly member: string;
   readonly method: Method<RangeRequest | TxnRequest, unknown>;
   readonly request: RangeRequest | TxnRequest;
+  /** Its class, if it is one of the mix. */
+  readonly shape?: OperationClass;
   /** Whether its workload may have meant the store to reject it. */
   readonly mayBeRejected: boolean;
   /** Its timeout, if that was not the plan's. */

@@ -43,6 +43,13 @@ export class ProbeError extends Error {
   }
 }
 
+/** Names a failure after a class of the mix. By its request alone, every serializable read is `get-serializable`. */
+export function withShape<Result>(shape: string, request: Promise<Result>): Promise<Result> {
+  return request.catch((error: unknown) => {
+    throw error instanceof ProbeError ? new ProbeError(shape, error.status ?? error.message) : error;
+  });
+}
+
 export interface ProbedMember extends LoadMember {
   /** A connection that the load has used, since a store may serve only new ones. */
   readonly link: Link;

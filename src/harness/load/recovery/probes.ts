@@ -15,7 +15,7 @@ import { Election, KV, Lease, Lock } from "../../../proto/gen/rpc.ts";
 import { CampaignRequest, LeaderRequest, ProclaimRequest, ResignRequest } from "../../../proto/gen/v3electionpb.ts";
 import { LockRequest, UnlockRequest } from "../../../proto/gen/v3lockpb.ts";
 import type { KnownShape } from "../../model/account.ts";
-import { type ProbeAttempt, ProbeError, VALUE } from "./attempt.ts";
+import { type ProbeAttempt, ProbeError, VALUE, withShape } from "./attempt.ts";
 import { withWatchStream } from "./watch.ts";
 
 /** Resolves if every request of the attempt succeeded. Otherwise rejects with `ProbeError`. */
@@ -79,6 +79,7 @@ export const PROBES: Readonly<Record<KnownShape, RecoveryProbe>> = {
     await a.swap(op.deleteRange({ key: a.key }));
   },
   range: (a) => a.read(a.range),
+  "range-serializable": (a) => withShape("range-serializable", a.read({ ...a.range, serializable: true })),
   async connect(a) {
     const own = a.options.member.link.openExtra();
     await a.send(KV.Range, RangeRequest.create({ key: a.key }), own).finally(() => own.close());

@@ -2,14 +2,16 @@
 import type { RangeRequest, RequestOp } from "../../../proto/gen/etcdserverpb.ts";
 import type { FailedRead } from "../account/failed-reads.ts";
 import { isRejection } from "../account/shapes.ts";
-import type { ProbeAttempt, ProbeError } from "./attempt.ts";
+import { type ProbeAttempt, type ProbeError, withShape } from "./attempt.ts";
 
 type Read = FailedRead["request"];
 
 /** Rejects with `ProbeError`. */
-export async function repeatRead(attempt: ProbeAttempt, { method, request, mayBeRejected }: FailedRead): Promise<void> {
+export async function repeatRead(attempt: ProbeAttempt, read: FailedRead): Promise<void> {
+  const { method, request, shape, mayBeRejected } = read;
   try {
-    const isServed = await attempt.offer(method, request);
+    const offered = attempt.offer(method, request);
+    const isServed = await (shape === undefined ? offered : withShape(shape, offered));
     // The read's revision may have been compacted since, and that error shows nothing about reading its keys.
     if (!isServed) await attempt.offer(method, atRevision(request, await attempt.revision()));
   } catch (error) {

@@ -11,10 +11,18 @@ import {
   plural,
 } from "../../model/format.ts";
 import { OPEN_LOOP, WHOLE_RUN } from "../../model/metric.ts";
-import { OPERATIONS, type OperationClass } from "../../model/operations.ts";
+import {
+  comparedKinds,
+  OPERATIONS,
+  type OperationClass,
+  type ReadKind,
+  readClass,
+  readClasses,
+  readModeOf,
+} from "../../model/operations.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { ConditionSummary, Scope, ScopeSummary } from "../../model/stored-run.ts";
-import type { Verdict } from "../../model/verdict.ts";
+import { stalenessOf, type Verdict } from "../../model/verdict.ts";
 import { evidenceLabel } from "../document/head.ts";
 import { type Html, html } from "../document/html.ts";
 import { styled } from "../document/result.ts";
@@ -36,6 +44,7 @@ import {
   sharedTail,
 } from "../text/indicative.ts";
 import { peakText, rateText } from "../text/limit.ts";
+import { READ_NOUNS } from "../text/measured/read-cost.ts";
 import { worstPlaceTexts } from "../text/places.ts";
 import { itemized } from "../text/policy.ts";
 import { relistFacts } from "../text/relist.ts";
@@ -44,8 +53,6 @@ import { SIDES_LEGEND } from "../text/sides.ts";
 import { brokenRunLimit } from "./caveats.ts";
 import { classDot } from "./intervals.ts";
 import { type Period, periodTitle, STALENESS_COLUMN, widePeriods } from "./periods.ts";
-
-const READ_MODES = ["get-linearizable", "get-serializable"] as const;
 
 const CONDITION_LABELS = {
   healthy: ["before faults", "Before the first fault"],
@@ -109,7 +116,7 @@ ${sentences.map((text) => html`<p class="after">${text}.</p>`)}`;
 function tableCells(samples: Samples, verdict: Verdict, scope: Scope): readonly Cell[] {
   const { periods } = widePeriods(samples, verdict);
   if (periods.length > 0) return periods.flatMap(({ rows }) => rows.flat());
-  return filledRows(readModeRows(samples, verdict, scope)).flat();
+  return kindsIn(samples, scope).flatMap((kind) => filledRows(readModeRows(kind, samples, verdict, scope)).flat());
 }
 
 /** The terminal's table, with its periods side by side; null without an open loop, and for the earliest releases. */
@@ -301,13 +308,24 @@ function outageTile(samples: Samples, { loop, classes }: Scope): Html {
   return tile("Longest outage", NO_VALUE, loop === "closed" ? "needs an open loop" : "not recorded");
 }
 
-/** Linearizable beside serializable reads; null if the run had neither. */
+/** Linearizable beside serializable reads, in a table for each kind of read; null if the run had neither. */
 export function readModes(samples: Samples, verdict: Verdict, scope: Scope): Html | null {
-  const head = READ_MODES.map((name) => html`${classDot(name)}${name.slice("get-".length)}`);
-  return sideBySide("reads", head, readModeRows(samples, verdict, scope));
+  const tables = kindsIn(samples, scope).flatMap((kind) => {
+    const head = readClasses(kind).map((name) => html`${classDot(name)}${readModeOf(name)}`);
+    return sideBySide(`${READ_NOUNS[kind]}s`, head, readModeRows(kind, samples, verdict, scope)) ?? [];
+  });
+  return tables.length === 0 ? null : html`${tables}`;
 }
 
-function readModeRows(samples: Samples, { staleness }: Verdict, { loop, classes }: Scope): NamedRows {
+/** A closed loop counts too, although the scope may be the open loops. */
+function kindsIn({ capacity }: Samples, { classes }: Scope): readonly ReadKind[] {
+  const inClosedLoops = capacity.flatMap((one) => onlyClassOf(one) ?? []);
+  return comparedKinds([...(Object.keys(classes) as OperationClass[]), ...inClosedLoops]);
+}
+
+function readModeRows(kind: ReadKind, samples: Samples, verdict: Verdict, { loop, classes }: Scope): NamedRows {
+  const modes = readClasses(kind);
+  const staleness = stalenessOf(readClass(kind, "serializable"), verdict.staleness);
   const capacityOf = (name: OperationClass): string | null => {
     const own = samples.capacity.filter((one) => onlyClassOf(one) === name);
     const rates = own.flatMap((one) => one.classes.map(({ perSecond }) => perSecond));
@@ -315,8 +333,8 @@ function readModeRows(samples: Samples, { staleness }: Verdict, { loop, classes 
     return loop === "closed" || rates.length === 0 ? null : peakText(Math.max(...rates), phases, samples);
   };
   const measured = (text: (summary: ScopeSummary) => Cell): readonly (Cell | null)[] =>
-    READ_MODES.map((name) => (classes[name] === undefined ? null : text(classes[name])));
-  const tail = tailOf(READ_MODES.flatMap((name) => classes[name] ?? []));
+    modes.map((name) => (classes[name] === undefined ? null : text(classes[name])));
+  const tail = tailOf(modes.flatMap((name) => classes[name] ?? []));
   const worstNs = staleness.reduce((ns, one) => Math.max(ns, one.stale > 0 ? one.worstNs : 0), 0);
   return {
     throughput: measured(({ perSecond }) => rateText(perSecond, { loop }, samples)),
@@ -324,6 +342,6 @@ function readModeRows(samples: Samples, { staleness }: Verdict, { loop, classes 
     [tail]: measured(({ latency }) => latencyCell(latency, tail)),
     "error rate": measured(errorRate),
     "max revision staleness": [null, staleness.length === 0 ? null : worstNs === 0 ? "none" : formatDuration(worstNs)],
-    "closed-loop max": READ_MODES.map(capacityOf),
+    "closed-loop max": modes.map(capacityOf),
   };
 }

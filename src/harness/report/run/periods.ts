@@ -2,7 +2,7 @@
 
 import type { Staleness } from "../../metrics/scopes.ts";
 import { formatDuration, formatRate, formatShare, plural } from "../../model/format.ts";
-import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../model/operations.ts";
+import { OPERATION_CLASSES, OPERATIONS, type OperationClass, SERIALIZABLE_CLASSES } from "../../model/operations.ts";
 import {
   hasMeasuredRequests,
   type IntervalSummary,
@@ -15,6 +15,7 @@ import {
 import type { Side } from "../../model/sides.ts";
 import type { IntervalRow } from "../../model/stored-run.ts";
 import { WORKLOAD_SUBJECTS, type WorkloadSubject } from "../../model/timings.ts";
+import { stalenessOf } from "../../model/verdict.ts";
 import { type Cell, isState, type LatencyMeasure, latencyCell, sharedTail } from "../text/indicative.ts";
 import { isUnavailable, NO_EVENTS, silenceText, UNAVAILABLE } from "../text/requests.ts";
 import { sideLabel } from "../text/sides.ts";
@@ -22,9 +23,6 @@ import { sideLabel } from "../text/sides.ts";
 /** More phases than this are shown together. */
 const PHASES_MAX = 4;
 export const STALENESS_COLUMN = "max stale";
-const SERIALIZABLE_LABELS: readonly Cell[] = Object.values(OPERATIONS).flatMap(({ serializable, label }) =>
-  serializable ? label : [],
-);
 
 /** One part of the table. */
 export interface Period<Row = readonly Cell[]> {
@@ -182,27 +180,30 @@ export function periodTitle({ name, who }: Period<unknown>): string {
 /** The table for a page or Markdown, which have room for each side's staleness in a further column. */
 export function widePeriods(samples: Samples, verdict: Staleness): PeriodTable {
   const { columns, periods } = periodTable(samples);
-  const stalenessOf = ({ side }: Period): number | null =>
-    side === undefined ? null : sideStalenessNs(side, samples, verdict);
-  if (periods.every((period) => stalenessOf(period) === null)) return { columns, periods };
+  const staleNs = ({ side }: Period, name: OperationClass | undefined): number | null =>
+    side === undefined || name === undefined ? null : sideStalenessNs(name, side, samples, verdict);
+  if (periods.every((period) => SERIALIZABLE_CLASSES.every((name) => staleNs(period, name) === null)))
+    return { columns, periods };
   const withStaleness = (period: Period): Period => {
-    const ns = stalenessOf(period);
-    const stale = ns === null ? "" : stalenessText(ns);
-    const rows = period.rows.map((row) => [
-      ...row,
-      SERIALIZABLE_LABELS.includes(row[0] ?? "") && !isState(row[1]) ? stale : "",
-    ]);
+    const rows = period.rows.map((row) => {
+      const name = SERIALIZABLE_CLASSES.find((one) => OPERATIONS[one].label === row[0]);
+      const ns = isState(row[1]) ? null : staleNs(period, name);
+      return [...row, ns === null ? "" : stalenessText(ns)];
+    });
     return { ...period, rows };
   };
   return { columns: [...columns, STALENESS_COLUMN], periods: periods.map(withStaleness) };
 }
 
-/** The measure `staleness` over the table's time on one side. Null if no serializable read succeeded there. */
-function sideStalenessNs(side: Side, { stretches = [] }: Samples, { sideStaleness = [] }: Staleness): number | null {
-  const shown = new Set(
-    stretches.flatMap(({ name, loop, sides }) => (loop === "open" && sides !== undefined ? name : [])),
-  );
-  const rows = sideStaleness.filter((row) => row.side === side && shown.has(row.window));
+/** The measure `staleness` over the table's time on one side. Null if no read of the class succeeded there. */
+function sideStalenessNs(
+  name: OperationClass,
+  side: Side,
+  { stretches = [] }: Samples,
+  { sideStaleness = [] }: Staleness,
+): number | null {
+  const shown = new Set(stretches.flatMap((one) => (one.loop === "open" && one.sides !== undefined ? one.name : [])));
+  const rows = stalenessOf(name, sideStaleness).filter((row) => row.side === side && shown.has(row.window));
   if (rows.length === 0) return null;
   return rows.reduce((ns, row) => Math.max(ns, row.worstNs), 0);
 }

@@ -16,12 +16,13 @@ import {
   NO_VALUE,
 } from "../../model/format.ts";
 import { stallsText } from "../../model/host-stalls.ts";
+import { OPERATIONS } from "../../model/operations.ts";
 import { memberNames, type Plan } from "../../model/plan.ts";
 import { qualifiedText } from "../../model/qualifier-kinds.ts";
 import type { Samples } from "../../model/samples.ts";
 import { THRESHOLD_STATUS, type ThresholdResult } from "../../model/threshold.ts";
 import { topologyText } from "../../model/topology.ts";
-import { CHECK_STATUS, type Verdict, type VerdictKind } from "../../model/verdict.ts";
+import { CHECK_STATUS, classOfReads, type Verdict, type VerdictKind } from "../../model/verdict.ts";
 import { statusBadge } from "../document/badge.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, factTable, folded } from "../document/table.ts";
@@ -81,9 +82,13 @@ const AS_LINEARIZABLE: Readonly<Record<VerdictKind, string>> = {
 /** Null if the run had no serializable reads. */
 export function staleness(verdict: Verdict): Html | null {
   if (verdict.staleness.length === 0) return null;
+  const hasRanges = verdict.staleness.some((one) => OPERATIONS[classOfReads(one)].read === "range");
+  const ofRanges = hasRanges
+    ? " A range is outdated if it missed such a write to any of its keys, including a creation or a deletion."
+    : "";
   const table = dataTable(
     [
-      { title: "window and member", kind: "name" },
+      { title: hasRanges ? "window, request and member" : "window and member", kind: "name" },
       "reads",
       MEASURES.outdated.label,
       MEASURES.age.label,
@@ -92,7 +97,7 @@ export function staleness(verdict: Verdict): Html | null {
       "max revisions behind",
     ],
     verdict.staleness.map((one) => [
-      `${one.window}, ${one.member}`,
+      [one.window, ...(hasRanges ? [OPERATIONS[classOfReads(one)].label] : []), one.member].join(", "),
       formatCount(one.reads),
       one.outdated === undefined ? NO_VALUE : countAndShare(one.outdated, one.reads),
       formatDuration(one.worstAgeNs || null),
@@ -102,7 +107,7 @@ export function staleness(verdict: Verdict): Html | null {
     ]),
   );
   return html`<p class="soft after">A serializable read is at an old revision if any client had seen a newer one before it started.
-Its value is outdated only if it missed an acknowledged write to its own key. Revision staleness, which the rest of this page
+Its value is outdated only if it missed an acknowledged write to its own key.${ofRanges} Revision staleness, which the rest of this page
 calls "stale", therefore counts from the first write to any key that the read missed, and the value's age from the first to its own key,
 which comes no earlier. Neither is a violation:
 serializable reads trade freshness for not needing a quorum. ${AS_LINEARIZABLE[verdict.serializableAsLinearizable]}

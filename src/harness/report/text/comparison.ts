@@ -1,12 +1,11 @@
 /** Says which of two phases had the higher throughput, or that the run cannot tell. */
-import type { OperationClass } from "../../model/operations.ts";
+import { kindsInBothModes, type OperationClass } from "../../model/operations.ts";
 import type { CapacitySummary, PhaseComparison, Samples } from "../../model/samples.ts";
 
 /** One sentence for each pair of phases that alternated, or a warning if the read modes ran one after the other. */
 export function comparisonTexts({ comparisons = [], capacity }: Samples): readonly string[] {
   if (comparisons.length > 0) return comparisons.map(comparisonText);
-  const isMeasured = (name: OperationClass): boolean => capacity.some((one) => onlyClassOf(one) === name);
-  return isMeasured("get-serializable") && isMeasured("get-linearizable")
+  return kindsInBothModes(capacity.map(onlyClassOf)).length > 0
     ? [
         "The read modes ran one after the other, so their order may explain a difference; set `slices` in the plan to alternate them",
       ]

@@ -9,7 +9,7 @@ import { measureOf } from "../../metrics/measures.ts";
 import { parseThreshold, readThresholds } from "../../metrics/thresholds.ts";
 import { withNames } from "../../model/fault-names.ts";
 import type { PlanChange } from "../../model/fit.ts";
-import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../model/operations.ts";
+import { OPERATION_CLASSES, OPERATIONS, type OperationClass, readClass } from "../../model/operations.ts";
 import {
   type Fault,
   isFileTarget,
@@ -239,7 +239,12 @@ class Fitter {
     if (sent.every(isOffered)) return phase;
     const mix: Partial<Record<OperationClass, number>> = {};
     for (const name of sent) {
-      const becomes = isOffered(name) ? name : (SUBSTITUTES[OPERATIONS[name].request]?.find(isOffered) ?? name);
+      const { read, request } = OPERATIONS[name];
+      const substitutes = [
+        ...(read === null ? [] : [readClass(read, "linearizable")]),
+        ...(SUBSTITUTES[request] ?? []),
+      ];
+      const becomes = isOffered(name) ? name : (substitutes.find(isOffered) ?? name);
       mix[becomes] = (mix[becomes] ?? 0) + (phase.mix[name] ?? 0);
       if (becomes !== name) this.#report({ kind: "operation", name, becomes });
     }

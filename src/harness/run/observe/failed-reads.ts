@@ -18,13 +18,16 @@ export function failedReadsOfMix(
   const reads = new Map<string, FailedRead>();
   for (let row = operations.length - 1; row >= operations.firstRow; row--) {
     if (operations.isOk(row) || !isStoreFailure(operations.reason(row))) continue;
-    const { request: kind, form, serializable } = OPERATIONS[classOf(row)];
+    const { request: kind, read, form, serializable } = OPERATIONS[classOf(row)];
     const member = texts.members.text(operations.member.get(row));
     const id = `${classOf(row)} ${member}`;
     if (kind !== "get" || reads.has(id) || texts.phases.text(operations.phase.get(row)) === FINAL_PHASE) continue;
     const key = new TextEncoder().encode(texts.keys.text(operations.key.get(row)));
-    const range = form === "range" ? rangeAt(keys.indexOf(key), keys, perRange) : { key, serializable };
-    reads.set(id, failedRange(member, range));
+    const range = form === "range" ? rangeAt(keys.indexOf(key), keys, perRange) : { key };
+    reads.set(id, {
+      ...failedRange(member, { ...range, serializable }),
+      ...(read !== null && { shape: classOf(row) }),
+    });
   }
   return [...reads.values()];
 }

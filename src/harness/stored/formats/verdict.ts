@@ -5,6 +5,7 @@ import { MEMBER_EVENT_KINDS } from "../../model/divergence.ts";
 import { DOUBT_CAUSES } from "../../model/doubts.ts";
 import type { StoredEpochResult } from "../../model/epochs.ts";
 import { STRENGTHS } from "../../model/known-bug.ts";
+import { SERIALIZABLE_CLASSES } from "../../model/operations.ts";
 import { SIDES } from "../../model/sides.ts";
 import { DEVIATIONS } from "../../model/store-traits.ts";
 import { WAIVER_NAMES } from "../../policy/waivers.ts";
@@ -116,6 +117,7 @@ const knownBug = z.object({
 const staleness = {
   side: z.enum(SIDES).optional(),
   member: text,
+  class: z.enum(SERIALIZABLE_CLASSES).optional(),
   reads: number,
   stale: number,
   worstNs: number,

@@ -1,7 +1,14 @@
 /** The charts of a run with faults, with a line for each side: a few large ones to open on, and all of them below. */
 
 import { clip, plural } from "../../../model/format.ts";
-import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../../model/operations.ts";
+import {
+  comparedKinds,
+  kindsInBothModes,
+  OPERATION_CLASSES,
+  OPERATIONS,
+  type OperationClass,
+  readClasses,
+} from "../../../model/operations.ts";
 import type { TimeBucket } from "../../../model/samples.ts";
 import type { StoredRun } from "../../../model/stored-run.ts";
 import { type Html, html } from "../../document/html.ts";
@@ -15,7 +22,7 @@ import { faultBands } from "../time-axis.ts";
 import { loadedSpans, type MemberGroup, memberGroups } from "./groups.ts";
 import { classPlots, deliveryPlots } from "./plots.ts";
 
-/** With the watches, these fill two rows. */
+/** With the watches, these fill two rows. The two modes of ranges get one more. */
 const CLASSES_MAX = 3;
 const LEADING_MAX = 3;
 const LEADING_HEIGHT = 190;
@@ -27,6 +34,7 @@ const DESCRIPTION_MAX_CHARACTERS = 120;
 const PLAIN_NAMES: Readonly<Partial<Record<OperationClass, string>>> = {
   "get-linearizable": "Linearizable reads",
   "get-serializable": "Serializable reads",
+  "range-serializable": "Serializable range reads",
   put: "Writes (put)",
 };
 
@@ -106,9 +114,12 @@ function panelsOf(run: StoredRun, whole: Axis, featured?: string): Panels | null
   const axis = { ...whole, from: first.startNs, to: (buckets.at(-1) as TimeBucket).endNs };
   const groups = memberGroups(run);
   const spans = loadedSpans(events);
+  const sent = classesOf([overview.conditions.faults]);
   const classes = new Set([
     ...OPERATION_CLASSES.filter((name) => name === featured),
-    ...classesOf([overview.conditions.faults]),
+    // The first screen has room for two classes, which say most if they are the two modes of one read.
+    ...kindsInBothModes(sent).flatMap(readClasses),
+    ...sent,
   ]);
   const faults = faultBands(events, samples.durationNs).filter((band) => overlaps(band, axis));
   return {
@@ -121,7 +132,8 @@ function panelsOf(run: StoredRun, whole: Axis, featured?: string): Panels | null
 
 /** The first classes, and the last, which is usually a write. */
 function shownClasses(all: readonly OperationClass[]): readonly OperationClass[] {
-  return all.filter((_, i) => i < CLASSES_MAX - 1 || i === all.length - 1);
+  const shownMax = CLASSES_MAX + 2 * (comparedKinds(all).length - 1);
+  return all.filter((_, i) => i < shownMax - 1 || i === all.length - 1);
 }
 
 /** The latencies share a scale, so that the read modes can be compared by eye. */

@@ -3,7 +3,14 @@
 import { usedAllCores, wasLimitedByHost } from "../../../metrics/limits.ts";
 import { type CaveatKind, caveatOf } from "../../../model/caveats.ts";
 import { capitalize, formatDuration } from "../../../model/format.ts";
-import type { OperationClass } from "../../../model/operations.ts";
+import {
+  comparedKinds,
+  kindsInBothModes,
+  OPERATIONS,
+  type ReadKind,
+  readClasses,
+  readModeOf,
+} from "../../../model/operations.ts";
 import type { ClassSummary, IntervalSummary, Samples } from "../../../model/samples.ts";
 import type { CheckResult, Finding, Verdict } from "../../../model/verdict.ts";
 import { onlyClassOf } from "../comparison.ts";
@@ -12,45 +19,70 @@ import { type Baseline, errorsOf, type Measured } from "./periods.ts";
 
 /** Medians that are closer than this share of the smaller one differ by chance. */
 const SAME_SHARE = 0.05;
-const READ_MODES = ["get-linearizable", "get-serializable"] as const;
-const MAY_BE_STALE = "(may be stale)";
+const MAY_BE_STALE = " (may be stale)";
+/** What the sentences call one read of each kind. */
+export const READ_NOUNS: Readonly<Record<ReadKind, string>> = { get: "read", range: "range read" };
 
-/** Null if no read has a median or a closed loop of its own. */
-export function readCostText(baseline: Baseline | null, samples: Samples, verdict: Verdict): string | null {
-  const promise = `(must be current${staleReads(verdict).length > 0 ? ", but some were not" : ""})`;
-  if (comparesPeaks(samples)) return peaksText(samples, promise);
+/** What a sentence says after a linearizable and after a serializable read, about how current it is. */
+type Freshness = readonly [linearizable: string, serializable: string];
+
+/** One sentence for each kind of read that has a median or closed loops of its own. Only the first explains the modes. */
+export function readCostTexts(baseline: Baseline | null, samples: Samples, verdict: Verdict): readonly string[] {
+  const promise = ` (must be current${staleReads(verdict).length > 0 ? ", but some were not" : ""})`;
+  const freshnessAt = (i: number): Freshness => (i === 0 ? [promise, MAY_BE_STALE] : ["", ""]);
+  if (comparesPeaks(samples)) return peakKinds(samples).map((kind, i) => peaksText(kind, samples, freshnessAt(i)));
   // The latency of a closed loop depends on its number of clients, so one median of several loops says nothing.
-  if (baseline === null || (samples.overview?.loop === "closed" && samples.capacity.length > 1)) return null;
-  const { when, summary } = baseline;
-  const [strict, local] = READ_MODES.map((name) =>
-    summary.classes.find((one) => one.class === name && one.latency.p50Ns !== null),
+  if (baseline === null || (samples.overview?.loop === "closed" && samples.capacity.length > 1)) return [];
+  const { classes } = baseline.summary;
+  const readsOf = (kind: ReadKind): readonly ClassSummary[] =>
+    readClasses(kind).flatMap((name) => classes.find((one) => one.class === name && one.latency.p50Ns !== null) ?? []);
+  return comparedKinds(classes.map((one) => one.class))
+    .filter((kind) => readsOf(kind).length > 0)
+    .map((kind, i) => mediansText(kind, readsOf(kind), baseline, freshnessAt(i)));
+}
+
+/** `reads` has one mode or both, the linearizable one first. */
+function mediansText(
+  kind: ReadKind,
+  reads: readonly ClassSummary[],
+  { when, summary }: Baseline,
+  [current, stale]: Freshness,
+): string {
+  const [subject, other] = reads.map(
+    (one) => `a ${readModeOf(one.class)} ${READ_NOUNS[kind]}${OPERATIONS[one.class].serializable ? stale : current}`,
   );
-  const reads = [strict ?? [], local ?? []].flat();
-  if (reads.length === 0) return null;
-  const [subject, other] = [`a linearizable read ${promise}`, `a serializable read ${MAY_BE_STALE}`];
   const [firstNs, secondNs] = reads.map(({ latency }) => latency.p50Ns) as [number, number?];
-  const median = `${strict === undefined ? other : subject} took ${formatDuration(firstNs)} at the median`;
+  const median = `${subject} took ${formatDuration(firstNs)} at the median`;
   const text = secondNs === undefined ? median : `${median}, ${differenceText(firstNs, secondNs)} ${other}`;
   return capitalize(`${when === null ? "" : `${when}, `}${text}${doubtText(summary, reads)}`);
 }
 
-/** Whether the run measured nothing but one closed loop of each read mode. */
-export function comparesPeaks({ overview, capacity }: Samples): boolean {
-  const isMeasured = (name: OperationClass): boolean => capacity.some((one) => onlyClassOf(one) === name);
+/** Whether the run measured nothing but one closed loop of each read mode, of gets, of ranges or of both. */
+export function comparesPeaks(samples: Samples): boolean {
+  const { overview, capacity } = samples;
   const isFlawless = capacity.every(({ classes }) => errorsOf(classes) === 0);
-  return overview?.loop === "closed" && capacity.length === 2 && isFlawless && READ_MODES.every(isMeasured);
+  const loops = 2 * peakKinds(samples).length;
+  return overview?.loop === "closed" && loops > 0 && capacity.length === loops && isFlawless;
 }
 
-function peaksText(samples: Samples, promise: string): string {
-  const [strict, local] = READ_MODES.flatMap((name) =>
+function peakKinds({ capacity }: Samples): readonly ReadKind[] {
+  return kindsInBothModes(capacity.map(onlyClassOf));
+}
+
+function peaksText(kind: ReadKind, samples: Samples, [current, stale]: Freshness): string {
+  const loops = readClasses(kind).flatMap((name) =>
     samples.capacity.flatMap(({ phase, classes: [one] }) =>
-      one?.class === name ? peakText(one.perSecond, [phase], samples) : [],
+      one?.class === name ? { phase, rate: one.perSecond } : [],
     ),
   );
-  const [comparison] = samples.comparisons ?? [];
+  const [strict, local] = loops.map(({ phase, rate }) => peakText(rate, [phase], samples));
+  const comparison = samples.comparisons?.find((one) =>
+    loops.every(({ phase }) => phase === one.phase || phase === one.versus),
+  );
   const undecided = comparison?.faster === null ? "; this run cannot tell the two apart" : "";
   const caveat = comparison === undefined ? "; their order may explain a difference" : undecided;
-  return `In closed loops, linearizable reads ${promise} reached ${strict}, against ${local} for serializable reads ${MAY_BE_STALE}${caveat}`;
+  const reads = `${READ_NOUNS[kind]}s`;
+  return `In closed loops, linearizable ${reads}${current} reached ${strict}, against ${local} for serializable ${reads}${stale}${caveat}`;
 }
 
 /** The findings in which a linearizable read returned an old value. */
@@ -73,7 +105,7 @@ function doubtText(summary: Measured, reads: readonly ClassSummary[]): string {
   const ofHost = hostDoubtOf(summary);
   const [first, second] = reads.filter(({ latency }) => ofHost !== null || latency.indicative?.includes("p50"));
   if (first === undefined) return "";
-  const mode = first.class === "get-linearizable" ? "linearizable" : "serializable";
+  const mode = readModeOf(first.class);
   const which = reads.length === 1 ? "that" : second === undefined ? `the ${mode} median` : "both medians";
   return `; ${which} may be too high, because ${caveatOf(ofHost ?? "generator-late", "").cause}`;
 }

@@ -4,17 +4,17 @@ import type { Samples } from "../../../model/samples.ts";
 import type { Verdict } from "../../../model/verdict.ts";
 import { writePauseText } from "../impact/failovers.ts";
 import { baselineOf, leadingFaultOf } from "./periods.ts";
-import { readCostText } from "./read-cost.ts";
+import { readCostTexts } from "./read-cost.ts";
 import { calmServiceText, faultServiceText } from "./service.ts";
 
 /**
- * At most three: what the read modes cost, what was served during the faults, and how long writes paused. What the run
- * did not measure is left out.
+ * What the read modes cost for gets and for ranges, what was served during the faults, and how long writes paused. What
+ * the run did not measure is left out.
  */
 export function measuredSentences(samples: Samples, verdict: Verdict): readonly string[] {
   const baseline = baselineOf(samples);
   const fault = leadingFaultOf(samples, verdict, baseline);
   const service = fault === null ? calmServiceText(baseline, verdict) : faultServiceText(fault, samples, verdict);
-  const texts = [readCostText(baseline, samples, verdict), service, writePauseText(samples)];
+  const texts = [...readCostTexts(baseline, samples, verdict), service, writePauseText(samples)];
   return texts.flatMap((text) => (text === null ? [] : `${text}.`));
 }

@@ -1,9 +1,16 @@
 /** Says what the members served: each read mode, writes and watches, and how stale the serializable reads became. */
 
 import { capitalize, formatDuration, formatShare } from "../../../model/format.ts";
-import { OPERATIONS, type OperationClass } from "../../../model/operations.ts";
+import {
+  comparedKinds,
+  OPERATIONS,
+  type OperationClass,
+  readClass,
+  readModeOf,
+  SERIALIZABLE_CLASSES,
+} from "../../../model/operations.ts";
 import type { ClassSummary, Samples, SideSummary } from "../../../model/samples.ts";
-import type { Verdict } from "../../../model/verdict.ts";
+import { stalenessOf, type Verdict } from "../../../model/verdict.ts";
 import { isUnavailable, silenceText } from "../requests.ts";
 import { hitName, SIDE_NAMES } from "../sides.ts";
 import {
@@ -15,16 +22,11 @@ import {
   requestsOf,
   stalenessNs,
 } from "./periods.ts";
-import { staleReads } from "./read-cost.ts";
+import { READ_NOUNS, staleReads } from "./read-cost.ts";
 
 /** A smaller share of errors is left to the tables. */
 const ERRORS_MIN = 0.01;
 const ANY_OF = new Intl.ListFormat("en-GB", { type: "disjunction" });
-const READ_NAMES: Readonly<Partial<Record<OperationClass, string>>> = {
-  "get-linearizable": "linearizable reads",
-  "get-serializable": "serializable reads",
-  range: "range reads",
-};
 const NOT_HIT = "the members that were not hit";
 const WRITES = "writes";
 const EVENTS = "watch events";
@@ -61,13 +63,24 @@ export function faultServiceText(period: FaultPeriod, samples: Samples, verdict:
 
 /** For a run without faults. Null if it had neither serializable reads nor watchers. */
 export function calmServiceText(baseline: Baseline | null, { staleness }: Verdict): string | null {
-  const staleNs = stalenessNs(staleness);
+  const stale = SERIALIZABLE_CLASSES.flatMap((name) => {
+    const staleNs = stalenessNs(stalenessOf(name, staleness));
+    return staleNs === null ? [] : `${readsName(name)} were ${staleText(staleNs)}`;
+  });
   const deliveryNs = baseline?.summary.watchDelivery.p50Ns ?? null;
   const clauses = [
-    ...(staleNs === null ? [] : [`serializable reads were ${staleText(staleNs)}`]),
+    ...stale,
     ...(deliveryNs === null ? [] : [`a put reached its watchers in ${formatDuration(deliveryNs)} at the median`]),
   ];
-  return clauses.length === 0 ? null : capitalize(clauses.join(", and "));
+  const last = clauses.pop();
+  return last === undefined ? null : capitalize(clauses.length === 0 ? last : `${clauses.join(", ")}, and ${last}`);
+}
+
+/** Null unless the class is a get or a range. A range needs its mode only if some of those `sent` were serializable. */
+export function readsName(name: OperationClass, sent: readonly OperationClass[] = [name]): string | null {
+  const { read } = OPERATIONS[name];
+  if (read === null) return null;
+  return `${comparedKinds(sent).includes(read) ? `${readModeOf(name)} ` : ""}${READ_NOUNS[read]}s`;
 }
 
 /** What stopped and what did not. If nothing stopped, the fault can only show in the medians. */
@@ -107,18 +120,24 @@ function othersText({ classes }: SideSummary, services: readonly Service[], hadP
 /** On one side, or on all members. */
 function servicesOf(period: FaultPeriod, side: SideSummary | undefined, verdict: Verdict): readonly Service[] {
   const { classes } = side ?? period.summary;
-  const staleNs = stalenessNs(period.reads.filter((row) => row.side === side?.name));
+  const sent = period.summary.classes.map((one) => one.class);
+  const rows = period.reads.filter((row) => row.side === side?.name);
   const wasViolated = staleReads(verdict).some(
     ({ byFault = {}, byMember = {} }) =>
       period.faults.some((fault) => fault in byFault) &&
       (side === undefined || side.members.some((member) => member in byMember)),
   );
+  // A finding does not say which kind of read was stale, so the remark goes with the first that is compared.
+  const violated = comparedKinds(sent)
+    .map((kind) => readClass(kind, "linearizable"))
+    .find((name) => wasViolated && sent.includes(name));
   const reads = classes.flatMap((one): readonly Service[] => {
-    const name = READ_NAMES[one.class];
-    if (name === undefined || requestsOf([one]) === 0) return [];
+    const name = readsName(one.class, sent);
+    if (name === null || requestsOf([one]) === 0) return [];
+    const staleNs = stalenessNs(stalenessOf(one.class, rows));
     const remarks = [
-      ...(one.class === "get-serializable" && staleNs !== null ? [staleText(staleNs)] : []),
-      ...(one.class === "get-linearizable" && wasViolated ? ["some stale, which is a violation"] : []),
+      ...(staleNs === null ? [] : [staleText(staleNs)]),
+      ...(one.class === violated ? ["some stale, which is a violation"] : []),
       ...errorRemarks([one]),
     ];
     return [{ name, isStopped: isUnavailable(one, true), medianNs: one.latency.p50Ns, remarks }];

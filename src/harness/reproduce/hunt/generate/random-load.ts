@@ -94,6 +94,8 @@ export function randomClients(draw: Draw, cancelDraw: Draw, { ratePerSecond, cou
 export function usableClasses(draw: Draw): readonly OperationClass[] {
   return OPERATION_CLASSES.filter(
     (name) =>
+      // One more class to draw from would give every seed another plan.
+      name !== "range-serializable" &&
       offers(draw.plan.target, OPERATIONS[name].requires) &&
       !(name === "look-back" && draw.avoids("compacted-read-in-txn")) &&
       !(name === "rewrite" && draw.avoids("compaction-loses-rewrite")),

@@ -35,7 +35,9 @@ test("swarm plans are deterministic and dense, and together use every feature", 
   assert.deepEqual(swarmPlansFor("ts", 3), plans.slice(0, 3));
   const some = (what: string, holds: (plan: Plan) => boolean): void => assert.ok(plans.some(holds), what);
   for (const members of [1, 3, 5]) some(`${members} members`, (plan) => plan.members === members);
-  for (const one of OPERATION_CLASSES) some(one, (plan) => hasOperation(plan, one));
+  // Only redrawn plans have serializable ranges.
+  for (const one of OPERATION_CLASSES.filter((name) => name !== "range-serializable"))
+    some(one, (plan) => hasOperation(plan, one));
   const { faults, workloads, notes } = searchSpaceFor("ts");
   assert.deepEqual(notes, []);
   for (const { name } of workloads) some(name, (plan) => plan[name] !== null);
