@@ -15,6 +15,7 @@ import type { CallOptions, ClientStream, ClientStreamHandler } from "../grpc/con
 import { GrpcError, StatusCode } from "../grpc/status.ts";
 import { type Endpoint, haveSameAddress } from "./endpoints.ts";
 import { isFromLearner } from "./errors.ts";
+import { HeldCalls } from "./held-calls.ts";
 import { REQUIRE_LEADER, Route, type RouteOptions, TICK_MS } from "./route.ts";
 import { RouteSearch, worthSearching } from "./route-search.ts";
 import type { RouteUser } from "./route-users.ts";
@@ -41,6 +42,7 @@ export class Balancer {
   readonly #retired = new Set<Route>();
   readonly #searches = new Map<Route, RouteSearch>();
   readonly #waiters = new Set<() => void>();
+  readonly #held = new HeldCalls();
   #timer: Timer | null = null;
   #next: number;
   #closed = false;
@@ -99,6 +101,18 @@ export class Balancer {
     this.#waiters.add(wake);
     this.#arm();
     return { cancel: () => void this.#waiters.delete(wake) };
+  }
+
+  /** Like `wait`, for a call. To cancel the wait is to give the call up. */
+  hold(wake: () => void): Timer {
+    const waiting = this.wait(wake);
+    this.#held.add(waiting, this.#options.clock.monotonicMs());
+    return {
+      cancel: () => {
+        waiting.cancel();
+        this.#held.fail(waiting);
+      },
+    };
   }
 
   /** Monitors `route` on behalf of `user`, until that is deleted from `route.users`. */
@@ -234,6 +248,8 @@ export class Balancer {
       if (needsRoute || route.unusedTicks === 0) route.check(nowMs, isUrgent ? 0 : RECHECK_MS);
       route.unusedTicks++;
     }
+    const notice = this.#held.takeNotice(nowMs, TICK_MS);
+    if (notice !== null) routes.find(({ isConnected }) => isConnected)?.announceHeldCalls(notice);
     this.#rebalance();
     const isBusy = routes.some(({ users, isProbing }) => isProbing || users.size > 0);
     if (isBusy || this.#waiters.size > 0 || this.#retired.size > 0 || this.#searches.size > 0) this.#arm();
@@ -292,6 +308,7 @@ export class Balancer {
   }
 
   #wake(): void {
+    this.#held.releaseAll();
     for (const wake of [...this.#waiters]) if (this.#waiters.delete(wake)) wake();
   }
 }

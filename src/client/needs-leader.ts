@@ -8,6 +8,11 @@ const LOCAL: ReadonlySet<string> = new Set(
   ),
 );
 
+/** Whether a member serves every request to the method at `path` from its own state. */
+export function isLocalMethod(path: string): boolean {
+  return LOCAL.has(path);
+}
+
 /** Whether a member can serve this request to the method at `path` only with a leader. */
 export function needsLeader(path: string, request: unknown): boolean {
   switch (path) {
@@ -20,7 +25,7 @@ export function needsLeader(path: string, request: unknown): boolean {
     case Cluster.MemberList.path:
       return (request as MemberListRequest).linearizable;
     default:
-      return !LOCAL.has(path);
+      return !isLocalMethod(path);
   }
 }
 

@@ -74,7 +74,7 @@ async function healthyRoute({ balancer, clock }: CallerOptions, deadlineMs: numb
     const route = balancer.pickHealthy(nowMs);
     if (route !== null || nowMs >= deadlineMs) return route;
     const timers: Timer[] = [];
-    await new Promise<void>((resume) => timers.push(balancer.wait(resume), clock.after(deadlineMs - nowMs, resume)));
+    await new Promise<void>((resume) => timers.push(balancer.hold(resume), clock.after(deadlineMs - nowMs, resume)));
     for (const timer of timers) timer.cancel();
   }
 }

@@ -212,7 +212,7 @@ class PendingCall<Q, S> {
     const { balancer, clock } = this.#caller.options;
     const route = this.#needsLeader ? balancer.pickHealthy(nowMs) : balancer.pickAny(nowMs);
     if (route !== null) this.#send(route, timeoutMs);
-    else this.#pause([balancer.wait(() => this.#resume()), clock.after(timeoutMs, () => this.#resume())]);
+    else this.#pause([balancer.hold(() => this.#resume()), clock.after(timeoutMs, () => this.#resume())]);
   }
 
   #pause(timers: readonly Timer[]): void {

@@ -17,6 +17,7 @@ import { Cluster, Health, Maintenance } from "../proto/gen/rpc.ts";
 import { DialOrder } from "./dial-order.ts";
 import type { Endpoint, EndpointHealth } from "./endpoints.ts";
 import { isFromEtcd, isFromLearner } from "./errors.ts";
+import { HELD_CALLS_KEY } from "./held-calls.ts";
 import { InterceptedChannel } from "./intercepted-channel.ts";
 import type { Interceptor } from "./interceptor.ts";
 import { type Calls, LoggedInChannel, type Login, withToken } from "./login.ts";
@@ -153,6 +154,11 @@ export class Route {
     return hasReconnected ? null : (this.membership?.header?.memberId ?? null);
   }
 
+  get isConnected(): boolean {
+    const { connection } = this.#raw;
+    return connection?.state === "ready" && !connection.draining;
+  }
+
   get isIdle(): boolean {
     return (this.#raw.connection?.activeCalls ?? 0) === 0;
   }
@@ -218,6 +224,12 @@ export class Route {
   status(done: UnaryDone<StatusResponse>): ClientCall {
     const options = withToken({ timeoutMs: PROBE_TIMEOUT_MS }, this.#options.login?.token ?? null);
     return this.#raw.unary(Maintenance.Status, {}, options, done);
+  }
+
+  /** Sends a notice of `HeldCalls`. Its response does not matter. */
+  announceHeldCalls(notice: string): void {
+    const options = { timeoutMs: TICK_MS, metadata: new Map([[HELD_CALLS_KEY, notice]]) };
+    this.#raw.unary(Health.Check, { service: "" }, options, () => undefined);
   }
 
   tick(): void {

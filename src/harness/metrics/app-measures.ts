@@ -5,7 +5,7 @@ import type { AppIntervalSummary, InstanceSummary, LongestWait } from "../model/
 import { formatCount, formatRoughDuration, plural } from "../model/format.ts";
 import { percentileOf } from "../model/metric.ts";
 import type { Samples } from "../model/samples.ts";
-import type { Measure } from "./measure.ts";
+import type { Measure, UpperLimit } from "./measure.ts";
 import { rankOf, samplesNeeded } from "./percentiles.ts";
 import { shareOf } from "./readings.ts";
 import type { Scope } from "./scopes.ts";
@@ -37,14 +37,23 @@ export function needing(setting: "command" | "view" | "leads"): Pick<Measure, "i
 const OF_APP = { subjects: ["application"], better: "lower", isTimed: true, onlyIfNamed: true } as const;
 /**
  * Since revision 2, refused logins and late cancellations are errors, and all requests that need a quorum are calls.
+ * Since revision 3, a serializable read ends no outage of the calls that need a leader.
  */
 const OF_CALLS = {
   ...OF_APP,
   ...needing("command"),
   qualifiers: { "hidden-calls": hiddenText, "unseen-calls": missingCallsText },
-  revision: 2,
+  revision: 3,
   worstPeriods: (samples: Samples, app: string) => callPeriods(samples, app, true),
   chart: "calls",
+} as const;
+/** A call that was only delayed is counted once it is sent. */
+const OF_ERRORS = {
+  ...OF_CALLS,
+  qualifiers: {
+    ...OF_CALLS.qualifiers,
+    "unseen-calls": (scope: Scope) => missingCallsText(among(scope, mayHideErrors)),
+  },
 } as const;
 const NO_CALL = "no call of the application ended in a success or an error";
 const LONGEST = { unit: "ns", aggregation: "maximum", overRuns: "worst", isWait: true } as const;
@@ -59,11 +68,11 @@ export const APP_MEASURES: Readonly<Record<AppMeasureName, Measure>> = {
     better: "higher",
     aggregation: "rate",
     // The rate is what shows a silence.
-    qualifiers: { ...OF_CALLS.qualifiers, "unseen-calls": unseenText },
+    qualifiers: { ...OF_CALLS.qualifiers, "unseen-calls": (scope) => unseenText(among(scope, mayHideErrors)) },
     read: ({ app }) => app && { value: app.perSecond, samples: total(app, "ok") },
   },
   "call-errors": {
-    ...OF_CALLS,
+    ...OF_ERRORS,
     label: "call error rate",
     shortLabel: "errors",
     definition:
@@ -75,7 +84,7 @@ export const APP_MEASURES: Readonly<Record<AppMeasureName, Measure>> = {
     whyNoValue: () => NO_CALL,
   },
   "call-timeouts": {
-    ...OF_CALLS,
+    ...OF_ERRORS,
     label: "call timeout rate",
     shortLabel: "timeouts",
     definition:
@@ -97,13 +106,13 @@ export const APP_MEASURES: Readonly<Record<AppMeasureName, Measure>> = {
     label: "call outage",
     shortLabel: "outage",
     definition:
-      "The longest time in which one instance had a call unanswered or failing, and none succeeded. An idle instance has none.",
+      "The longest time in which one instance had a call unanswered or failing, and none succeeded. A serializable read ends no outage of the calls that need a leader. An idle instance has none.",
     read({ app }) {
       if (app === undefined) return undefined;
       const value = Math.max(...app.instances.map(({ outage }) => outage.ns));
-      return value === 0 && callsIn(app) === 0 ? undefined : { value, samples: callsIn(app) };
+      return value === 0 && !showsCalls(app) ? undefined : { value, samples: callsIn(app) };
     },
-    qualifiers: { ...OF_CALLS.qualifiers, "lower-bound": shortOutageText },
+    qualifiers: { ...OF_CALLS.qualifiers, "unseen-calls": unseenOutageText, "lower-bound": shortOutageText },
     whyNoValue: () => NO_CALL,
     isEpisode: true,
     worstPeriods: callPeriods,
@@ -111,7 +120,16 @@ export const APP_MEASURES: Readonly<Record<AppMeasureName, Measure>> = {
   },
   "call-p50": callLatency("p50", "median call latency"),
   "call-p99": callLatency("p99", "p99 call latency"),
-  "call-max": { ...callLatency("max", "max call latency"), ...LONGEST, worstPeriods: callPeriods },
+  "call-max": {
+    ...callLatency("max", "max call latency"),
+    ...LONGEST,
+    qualifiers: {
+      ...OF_CALLS.qualifiers,
+      "unseen-calls": unseenDelayText,
+      "lower-bound": (scope) => failedCallsText(scope, "max"),
+    },
+    worstPeriods: callPeriods,
+  },
   "view-lag": {
     ...OF_APP,
     ...LONGEST,
@@ -183,10 +201,49 @@ function failedCallsText({ app }: Scope, measure: string): string | null {
   return errors > callsIn(app) / 2 ? `${formatCount(errors)} of ${plural(callsIn(app), "call")} failed` : null;
 }
 
-function shortOutageText(scope: Scope): string | null {
+/** Whether a call ended in the interval, or may have waited in it unseen, but for a known time at most. */
+function showsCalls(app: AppIntervalSummary): boolean {
+  return callsIn(app) > 0 || app.instances.some(({ atWorst }) => atWorst !== undefined);
+}
+
+function shortOutageText(scope: Scope, threshold?: UpperLimit): string | null {
   // Without any call, the value is the rest of an earlier wait, or that of cancelled calls. No success has ended it.
-  const noCall = scope.app && callsIn(scope.app) === 0 ? NO_CALL : null;
-  return unendedText(scope, "outage", "had not recovered") ?? missingCallsText(scope) ?? noCall;
+  const noCall = scope.app && !showsCalls(scope.app) ? NO_CALL : null;
+  return unendedText(scope, "outage", "had not recovered") ?? unseenOutageText(scope, threshold) ?? noCall;
+}
+
+function unseenOutageText(scope: Scope, threshold?: UpperLimit): string | null {
+  return worstCaseText(scope, threshold, "the outage may have lasted", ({ outageNs }) => outageNs);
+}
+
+function unseenDelayText(scope: Scope, threshold?: UpperLimit): string | null {
+  const maxNs = scope.app?.latency.latenciesNs["max"];
+  if (maxNs === undefined) return missingCallsText(scope);
+  return worstCaseText(scope, threshold, "a call may have waited", ({ delayNs }) => maxNs + delayNs);
+}
+
+/** Unseen time leaves no doubt about a limit that holds even if calls waited or failed in all of it. */
+function worstCaseText(
+  scope: Scope,
+  threshold: UpperLimit | undefined,
+  clause: string,
+  worstOf: (atWorst: NonNullable<InstanceSummary["atWorst"]>) => number,
+): string | null {
+  const unbounded = missingCallsText(among(scope, ({ atWorst }) => atWorst === undefined || threshold === undefined));
+  if (unbounded !== null) return unbounded;
+  const worstNs = Math.max(...(scope.app?.instances.flatMap(({ atWorst }) => (atWorst ? worstOf(atWorst) : [])) ?? []));
+  const text = missingCallsText(among(scope, ({ atWorst }) => atWorst !== undefined && worstOf(atWorst) === worstNs));
+  return text === null || threshold?.isMetBy(worstNs) ? null : `${text}, so ${clause} ${formatRoughDuration(worstNs)}`;
+}
+
+function mayHideErrors({ unseen, silence }: InstanceSummary): boolean {
+  return unseen?.onlyDelayed !== true || silence !== undefined;
+}
+
+/** The scope with only some of its application's instances. */
+function among(scope: Scope, fits: (instance: InstanceSummary) => boolean): Scope {
+  const { app } = scope;
+  return app === undefined ? scope : { ...scope, app: { ...app, instances: app.instances.filter(fits) } };
 }
 
 export function missingCallsText(scope: Scope): string | null {
@@ -210,9 +267,7 @@ function silenceText({ app }: Scope): string | null {
 
 /** An instance without a connection really has no success, but one that hides its calls may have any number. */
 function hiddenText(scope: Scope): string | null {
-  const { app } = scope;
-  if (app === undefined) return null;
-  return unseenText({ ...scope, app: { ...app, instances: app.instances.filter(({ hidesCalls }) => hidesCalls) } });
+  return unseenText(among(scope, ({ hidesCalls }) => hidesCalls === true));
 }
 
 function unendedText({ app }: Scope, wait: "outage" | "lag", predicate: string): string | null {

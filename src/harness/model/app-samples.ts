@@ -9,13 +9,15 @@ export const CALL_ERRORS = ["unserved", "timeout", "disconnected", "unauthentica
 export type CallError = (typeof CALL_ERRORS)[number];
 
 /**
- * What an instance can suffer: failing or slow calls, an outage, no connection, a silence, a lagging view, and a loss.
+ * What an instance can suffer: failing or slow calls, an outage, no connection, calls that its client holds back, a
+ * silence, a lagging view, and a loss.
  */
 export const SYMPTOMS = [
   "errors",
   "slow",
   "outage",
   "unconnected",
+  "held",
   "silence",
   "lag",
   "lost-hold",
@@ -47,13 +49,21 @@ export interface InstanceSummary {
   readonly slowestNs?: number;
   /** Set if a fault had stopped it or cut it off for any part of the time, or it was still recovering from that. */
   readonly isDisabled?: true;
-  /** The time in which the gateway could not see its calls, and why it first could not. Absent if there was none. */
-  readonly unseen?: { readonly ns: number; readonly reason: string };
+  /**
+   * The time in which the gateway could not see its calls, and why. `onlyDelayed`: those calls were sent afterwards, so
+   * the time hides no errors. Absent if there was none.
+   */
+  readonly unseen?: { readonly ns: number; readonly reason: string; readonly onlyDelayed?: true };
   /**
    * The other time in which its steady calls thinned out or stopped while a connection was refused or hung, and how
    * many fewer it sent than before. Absent if there was none, and in the runs of releases up to 0.9.0.
    */
   readonly silence?: { readonly ns: number; readonly missingCalls: number };
+  /**
+   * If calls waited or failed in all of the `unseen` time and the `silence`: the longest outage that includes such
+   * time, and the longest that a call waited before it was seen. Absent if that is unknown, as it is up to 0.10.0.
+   */
+  readonly atWorst?: { readonly outageNs: number; readonly delayNs: number };
   /** Set if calls that the gateway could not read or see may have reached the store. `unseen` has the reason. */
   readonly hidesCalls?: true;
   /** Absent without `view`. Unless it `isComplete`, some lags were not measured. */

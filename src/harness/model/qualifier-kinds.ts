@@ -50,7 +50,7 @@ const ROWS: { readonly [Kind in Qualifier["kind"]]: Row | ((facts: OfKind<Kind>)
     cause: "lower-bound",
     voids: "all-but-miss",
     advice:
-      "Name an interval in which every instance was connected to its members. To fail a run in which calls go missing, set a lower limit on `call-rate`.",
+      "Name an interval in which every instance was connected to members with a leader, or limit `call-outage` to more than the unseen time. To fail a run in which calls go missing, set a lower limit on `call-rate`.",
   },
   "hidden-calls": {
     cause: "lower-bound",

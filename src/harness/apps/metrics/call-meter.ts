@@ -10,12 +10,13 @@ import type {
   EndCall,
   Wait,
 } from "../model/calls.ts";
+import { Dials } from "./dials.ts";
 import { RefusedLogins } from "./refused-logins.ts";
 import { type OpenRequest, type Silence, SilenceFinder } from "./silences.ts";
+import { RECONNECTION_NS, type UnseenTime, UnseenTimes } from "./unseen.ts";
 import { NOTABLE_WAIT_NS, OutageFinder } from "./waits.ts";
+import { SuccessGaps } from "./worst-case.ts";
 
-/** A client that reconnects at once needs less than this. */
-const RECONNECTION_NS = 250e6;
 /** A process closes its connections before its exit is noticed, and with a graceful stop even before it exits. */
 const EXIT_DELAY_NS = 2e9;
 const DEADLINE_SLACK_MS = 100;
@@ -26,8 +27,6 @@ const DEADLINE_SLACK_MS = 100;
 const PATIENCE_NS = 480e6;
 /** A member that has not responded to a call which is cancelled after this time may hang. */
 const SUSPICION_NS = 100e6;
-/** Beyond this number, the last period is prolonged. */
-const UNCONNECTED_MAX = 10_000;
 
 /** `unfinished`: it was still waiting when the run or the instance's process ended. */
 export interface EndedCall extends Span {
@@ -47,6 +46,7 @@ export interface CallSink {
 interface OpenCall extends OpenRequest {
   readonly timeoutMs: number | null;
   readonly isLogin: boolean;
+  needsLeader: boolean;
 }
 
 interface Connection {
@@ -61,14 +61,20 @@ interface Connection {
 
 export class CallMeter implements CallObserver {
   readonly instance: string;
-  /** The times in which the instance had lost or awaited its connections, so that its calls waited in its client. */
-  readonly unconnected: Span[] = [];
+  readonly gaps: SuccessGaps = new SuccessGaps();
   hasConnected = false;
+  /** Whether it has sent a call, or has held one back. */
+  hasCalled = false;
   /** Why calls may be missing at any time of the run, as a predicate of the instance. */
   whyHidden: string | null = null;
   readonly #nowNs: () => number;
   readonly #sink: CallSink;
   readonly #outages: OutageFinder;
+  /** Takes only the calls that need a leader, so that a serializable read ends no outage of those. */
+  readonly #leaderOutages: OutageFinder;
+  readonly #unseen = new UnseenTimes();
+  /** Only for a test's client. An application's unseen times follow from its lost connections and from its pace. */
+  readonly #dials: Dials | null;
   readonly #refused: RefusedLogins;
   readonly #silences = new SilenceFinder();
   readonly #connections = new Set<Connection>();
@@ -79,19 +85,32 @@ export class CallMeter implements CallObserver {
   #unconnectedSinceNs: number | null = null;
   /** Whether it has dialed since it became unconnected. */
   #hasDialed = false;
+  /** Whether it has probed for a leader, as a client does that announces the calls that it holds back. */
+  #hasProbed = false;
+  #lastLocalSuccessNs = Number.NEGATIVE_INFINITY;
   #hasFinished = false;
 
-  constructor(instance: string, nowNs: () => number, sink: CallSink) {
+  constructor(instance: string, nowNs: () => number, sink: CallSink, isOfTest = false) {
     this.instance = instance;
     this.#nowNs = nowNs;
     this.#sink = sink;
     this.#outages = new OutageFinder((outage) => sink.addOutage(instance, outage));
+    this.#leaderOutages = new OutageFinder((outage) => {
+      // `#outages` finds any other.
+      if (this.#lastLocalSuccessNs > outage.startNs) sink.addOutage(instance, outage);
+    });
+    this.#dials = isOfTest ? new Dials(this.#unseen) : null;
     this.#refused = new RefusedLogins((span) => sink.addCall({ instance, ...span, outcome: "unauthenticated" }));
   }
 
   /** The times in which its steady calls thinned out while a member was disrupted. Complete after `finish`. */
   get silences(): readonly Silence[] {
-    return this.#silences.found;
+    return this.#dials === null ? this.#silences.found : [];
+  }
+
+  /** The times in which its calls may have waited or failed inside its client. Complete after `finish`. */
+  get unseen(): readonly UnseenTime[] {
+    return this.#unseen.all;
   }
 
   connect(member: string): ConnectionObserver {
@@ -104,14 +123,20 @@ export class CallMeter implements CallObserver {
       reached: (state) => {
         if (connection.state === state) return;
         connection.state = state;
+        this.#noteDial(connection);
         if (state !== "http") this.#noteService(connection, state === "grpc");
         this.#noteConnectivity();
       },
       beginCall: (timeoutMs, role = "call") => {
         if (!this.#connections.has(connection)) return this.#failLateCall(connection, role);
-        if (role === "probe") return this.#beginProbe(connection);
+        this.#hasProbed ||= role === "leader-probe";
+        if (role === "probe" || role === "leader-probe") return this.#beginProbe(connection);
+        this.hasCalled = true;
+        this.#dials?.called(connection, this.#nowNs());
+        this.#unseen.sent(this.#nowNs(), timeoutMs, role !== "local");
         return role === "queued" ? this.#beginQueued(connection) : this.#beginCall(connection, timeoutMs, role);
       },
+      holdsCalls: (waitedMs, hasFailed) => this.#noteHeld(waitedMs, hasFailed),
       hidesCalls: (what) => {
         this.whyHidden ??= `used ${what}`;
         // Their responses may never be read.
@@ -148,19 +173,51 @@ export class CallMeter implements CallObserver {
       timeoutMs,
       isLogin: role === "login",
       isQueued: false,
+      needsLeader: false,
     };
     connection.calls.add(call);
     this.#outages.began(call.startNs);
     this.#silences.began(call);
+    this.gaps.began(call);
     if (call.isLogin) this.#refused.loginBegan();
-    return (ending, message) => {
+    const end: EndCall = (ending, message) => {
       if (connection.calls.delete(call)) this.#end(connection, call, ending, false, message);
     };
+    const needsLeader = (): void => {
+      if (call.needsLeader || !connection.calls.has(call)) return;
+      call.needsLeader = true;
+      this.#leaderOutages.began(this.#nowNs());
+      this.gaps.beganForLeader();
+      this.#unseen.sent(this.#nowNs(), timeoutMs, true);
+    };
+    if (role !== "local") needsLeader();
+    return Object.assign(end, { needsLeader });
+  }
+
+  #noteHeld(waitedMs: number, mayHaveFailed: boolean): void {
+    if (this.#hasFinished) return;
+    const endNs = this.#nowNs();
+    const span = { startNs: Math.max(0, endNs - waitedMs * 1e6), endNs };
+    this.hasCalled = true;
+    this.#unseen.add({ ...span, cause: "held", mayHaveFailed });
+    this.gaps.held(span);
+  }
+
+  #noteDial(connection: Connection): void {
+    if (this.#dials === null || !this.#connections.has(connection)) return;
+    const hasOther = this.#isConnected();
+    if (connection.state !== "handshake") this.#dials.established(connection, this.#nowNs());
+    // Such a client dials in the background. If a call waits for that, it says so on its other connection.
+    else if (!(hasOther && this.#hasProbed)) this.#dials.awaited(connection, this.#nowNs(), hasOther);
+  }
+
+  #isConnected(): boolean {
+    return this.#connections.values().some(isEstablished);
   }
 
   /** A client still sends calls until it notices that the member has closed the connection, and they all fail. */
   #failLateCall(connection: Connection, role: CallRole): EndCall {
-    if (connection.isLost && !this.#hasFinished && (role === "call" || role === "login"))
+    if (connection.isLost && !this.#hasFinished && (role === "call" || role === "login" || role === "local"))
       this.#beginCall(connection, null, role)("disconnected");
     return () => undefined;
   }
@@ -192,7 +249,12 @@ export class CallMeter implements CallObserver {
 
   #stop(cause: "exit" | "end-of-run"): void {
     const endNs = this.#nowNs();
-    this.#outages.stop(endNs, cause);
+    // An application would have gone on retrying, but a test that has no call open has made its last.
+    const isOver = this.#dials !== null && this.#connections.values().every(({ calls }) => calls.size === 0);
+    const goesOn = cause === "end-of-run" && !isOver;
+    for (const outages of [this.#outages, this.#leaderOutages]) outages.stop(endNs, goesOn ? cause : "exit");
+    this.gaps.stop(endNs, goesOn);
+    this.#dials?.stop(endNs);
     this.#refused.stop(endNs, cause);
     this.#excuseLazyDial();
     this.#silences.stop(endNs);
@@ -221,7 +283,7 @@ export class CallMeter implements CallObserver {
       this.#silences.disrupted(member, span.endNs);
     // A new login ends no outage, because the store has yet to accept its token.
     const isRelogin = call.isLogin && result === "ok" && this.#refused.awaitsRetry;
-    this.#outages.ended(span.endNs, isRelogin ? "cancelled" : result);
+    this.#noteResult(call, span.endNs, isRelogin ? "cancelled" : result);
     const isRefused = outcome === "unauthenticated" && !call.isLogin;
     if (call.isLogin) this.#refused.loginEnded(span.endNs, result);
     else this.#refused.callEnded(span, isRefused ? "refused" : result);
@@ -236,6 +298,14 @@ export class CallMeter implements CallObserver {
     };
     if (mayBeExiting) this.#givenUp.push(ended);
     else this.#sink.addCall(ended);
+  }
+
+  #noteResult(call: OpenCall, atNs: number, result: "ok" | "failed" | "cancelled"): void {
+    this.#outages.ended(atNs, result);
+    if (call.needsLeader) this.#leaderOutages.ended(atNs, result);
+    else if (result === "ok") this.#lastLocalSuccessNs = atNs;
+    this.gaps.ended(call, atNs, result);
+    if (result === "ok") this.#dials?.succeeded(atNs);
   }
 
   #disconnect(connection: Connection, by: "instance" | "other"): void {
@@ -254,6 +324,7 @@ export class CallMeter implements CallObserver {
     for (const request of connection.queued) this.#silences.ended(request, endNs, "ok");
     connection.queued.clear();
     if (by === "other" && connection.state !== "http") this.#silences.disrupted(connection.member, endNs);
+    if (!isEstablished(connection)) this.#dials?.failed(connection, endNs, by === "other" && !this.#isConnected());
     // An HTTP/1.1 client dials when it has a call, so it misses no connection that has carried a request. An instance
     // that closes a connection is done with it, unless it gives up on a handshake.
     this.#hasLostConnection =
@@ -267,20 +338,22 @@ export class CallMeter implements CallObserver {
   }
 
   #noteConnectivity(): void {
-    const states = new Set([...this.#connections].map(({ state }) => state));
-    const isConnected = states.has("grpc") || states.has("http");
+    if (this.#dials !== null) return;
+    const isDialing = this.#connections.values().some(({ state }) => state === "handshake");
     const endNs = this.#nowNs();
-    if (!isConnected && (this.#hasLostConnection || states.has("handshake"))) {
-      if (this.#unconnectedSinceNs === null) this.#hasDialed = states.has("handshake");
+    if (!this.#isConnected() && (this.#hasLostConnection || isDialing)) {
+      if (this.#unconnectedSinceNs === null) this.#hasDialed = isDialing;
       this.#unconnectedSinceNs ??= endNs;
       return;
     }
     const startNs = this.#unconnectedSinceNs ?? endNs;
     this.#unconnectedSinceNs = null;
-    if (endNs - startNs < RECONNECTION_NS) return;
-    const last = this.unconnected.length < UNCONNECTED_MAX ? undefined : this.unconnected.pop();
-    this.unconnected.push({ startNs: last?.startNs ?? startNs, endNs });
+    this.#unseen.add({ startNs, endNs, cause: "unconnected", mayHaveFailed: true });
   }
+}
+
+function isEstablished({ state }: Connection): boolean {
+  return state === "grpc" || state === "http";
 }
 
 /** `cancelled` is neither a success nor an error. */

@@ -14,7 +14,7 @@ import { WHOLE_RUN } from "../../model/metric.ts";
 import type { Wait } from "../model/calls.ts";
 import type { CallSink, EndedCall } from "./call-meter.ts";
 import type { AppIntervals } from "./intervals.ts";
-import { NOTABLE_WAIT_NS } from "./waits.ts";
+import { longest, NOTABLE_WAIT_NS } from "./waits.ts";
 
 /**
  * A fault is recorded only once it is in place, with the time at which its injection began. So the latest calls are
@@ -219,12 +219,4 @@ class FailureLog {
 export function longer(known: LongestWait, other: { readonly ns: number; readonly isUnended: boolean }): LongestWait {
   const ns = Math.max(known.ns, other.ns);
   return known.isUnended || other.isUnended ? { ns, isUnended: true } : { ns };
-}
-
-/** The `count` longest of `spans`, in order of time. */
-export function longest<Period extends Span>(spans: readonly Period[], count: number): Period[] {
-  return spans
-    .toSorted((a, b) => b.endNs - b.startNs - (a.endNs - a.startNs))
-    .slice(0, count)
-    .sort((a, b) => a.startNs - b.startNs);
 }

@@ -14,7 +14,7 @@ import { faultEffects, faultTimes } from "./holds.ts";
 
 /** A run up to `durationNs`. */
 export interface RunSoFar {
-  readonly plan: Pick<Plan, "phases" | "faults">;
+  readonly plan: Pick<Plan, "phases" | "faults" | "isOfTest">;
   /** Sorted by time. */
   readonly events: readonly RunEvent[];
   readonly durationNs: number;

@@ -5,11 +5,12 @@ import { percentilesOf } from "../../metrics/percentiles.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import type { AppSummary, CallLatencies, InstanceSummary, LongestWait } from "../../model/app-samples.ts";
 import type { RunEvent } from "../../model/events.ts";
+import { longestFailoverNs } from "../../model/failover.ts";
 import type { App } from "../model/app.ts";
 import type { Wait } from "../model/calls.ts";
 import type { AppRecord } from "../model/checks.ts";
 import type { CallMeter } from "./call-meter.ts";
-import { type CallTallies, type Failures, type IntervalTally, longer, longest } from "./call-tallies.ts";
+import { type CallTallies, type Failures, type IntervalTally, longer } from "./call-tallies.ts";
 import { faultEffects } from "./holds.ts";
 import { unexplainedSilences } from "./idle.ts";
 import { AppIntervals, type RunSoFar } from "./intervals.ts";
@@ -18,13 +19,20 @@ import { lostLeasesNs, showsLeases } from "./leases.ts";
 import { lostHoldsOf } from "./locks.ts";
 import type { Silence } from "./silences.ts";
 import { type Circumstances, disabledTimes, type InstanceHistory, symptomsOf } from "./symptoms.ts";
-import { agesIn, NOTABLE_WAIT_NS } from "./waits.ts";
+import { onlyDelayed, type UnseenCause } from "./unseen.ts";
+import { agesIn, longest, NOTABLE_WAIT_NS } from "./waits.ts";
+import type { PossibleWait } from "./worst-case.ts";
 
 /** The periods of each kind that are stored for an instance's lane. */
 const PERIODS_SHOWN_MAX = 100;
 /** Failures that are closer together are shown as one period. */
 const FAILURES_GAP_NS = 1e9;
 const SILENT = "completed fewer calls while a connection was refused or hung";
+const REASONS: Readonly<Record<UnseenCause, string>> = {
+  unconnected: "had no connection",
+  dialing: "waited for a member to accept a connection",
+  held: "held them back while its probes found no leader",
+};
 
 export interface MeasuredViews {
   /** The times in which keys under the prefix changed. */
@@ -40,8 +48,13 @@ export interface MeasuredApp {
   readonly views: MeasuredViews | undefined;
 }
 
+interface Unseen extends PossibleWait {
+  /** A predicate of the instance. */
+  readonly reason: string;
+}
+
 interface Instance extends InstanceHistory {
-  readonly unseen: readonly (Span & { readonly reason: string })[];
+  readonly unseen: readonly Unseen[];
   readonly silences: readonly Silence[];
   readonly hidesCalls: boolean;
 }
@@ -59,15 +72,18 @@ export function summarizeApp(
   // Without `leads`, what an instance holds is each lease that it keeps alive.
   const holdsLeases = app.leads === undefined && showsLeases(records);
   const instances = meters.map((meter): Instance => {
-    const unseen = unseenPeriods(meter, run);
     const own = records.filter((record) => !("instance" in record) || record.instance === meter.instance);
+    const onlyWatches = !meter.hasCalled && own.some(({ kind }) => kind === "watch-opened");
+    const unseen = unseenPeriods(meter, run, circumstances, onlyWatches);
+    const timesOf = (cause: UnseenCause): readonly Span[] => unseen.filter(({ reason }) => reason === REASONS[cause]);
     const silences = unexplainedSilences(meter.silences, own, circumstances.stalls, unseen);
     return {
       instance: meter.instance,
       failures: tallies.failuresOf(meter.instance, "began"),
-      outages: tallies.outagesOf(meter.instance),
+      outages: outermost(tallies.outagesOf(meter.instance)),
       slowCalls: tallies.slowCallsOf(meter.instance),
-      unconnected: meter.unconnected,
+      unconnected: timesOf("unconnected"),
+      held: timesOf("held"),
       unseen,
       silences,
       hidesCalls: meter.whyHidden !== null,
@@ -83,12 +99,14 @@ export function summarizeApp(
     const disabled = disabledTimes(instance, circumstances);
     const lags = longestByInterval(instances[i]?.lags ?? [], intervals);
     const isComplete = views?.instances.get(instance)?.isComplete ?? false;
+    const atWorst = worstCases(meters[i] as CallMeter, instances[i] as Instance, intervals);
     return (name: string, time: SpanSet): InstanceSummary => ({
       instance,
       ...tallies.in(name).of(instance),
       ...(disabled.some((span) => time.overlaps(span)) && { isDisabled: true }),
       ...unseenIn(unseen, time),
       ...silenceIn(history.silences, time),
+      ...atWorst(name),
       ...(history.hidesCalls && { hidesCalls: true }),
       ...(views && { lag: { ...(lags.get(name) ?? { ns: 0 }), isComplete } }),
       ...(countsLosses && { lostHolds: lossesNs.filter((atNs) => time.touches(atNs, atNs)).length }),
@@ -115,7 +133,10 @@ export function summarizeApp(
       failures: longest(joined(tallies.failuresOf(instance, "ended")), PERIODS_SHOWN_MAX),
       outages: longest(outages, PERIODS_SHOWN_MAX).map(({ startNs, endNs }) => ({ startNs, endNs })),
       unseen: longest(
-        [...unseen, ...silences.map(({ startNs, endNs }) => ({ startNs, endNs, reason: SILENT }))],
+        [
+          ...unseen.map(({ startNs, endNs, reason }) => ({ startNs, endNs, reason })),
+          ...silences.map(({ startNs, endNs }) => ({ startNs, endNs, reason: SILENT })),
+        ],
         PERIODS_SHOWN_MAX,
       ),
       lags: longest(new SpanSet(lags.filter((lag) => lengthOf([lag]) >= NOTABLE_WAIT_NS)).spans, PERIODS_SHOWN_MAX),
@@ -124,18 +145,58 @@ export function summarizeApp(
   };
 }
 
-/** The times in which the instance may have made calls that the gateway did not see. Each reason is a predicate. */
-function unseenPeriods(meter: CallMeter, { events, durationNs }: RunSoFar): Instance["unseen"] {
-  const whyNever = meter.whyHidden ?? (meter.hasConnected ? null : "never connected");
-  if (whyNever !== null) return [{ startNs: 0, endNs: durationNs, reason: whyNever }];
+function whyNeverSeen({ whyHidden, hasConnected }: CallMeter): string | null {
+  return whyHidden ?? (hasConnected ? null : "never connected");
+}
+
+/** The times in which the instance may have made calls that the gateway did not see. */
+function unseenPeriods(
+  meter: CallMeter,
+  { plan, events, durationNs }: RunSoFar,
+  { electionNs }: Circumstances,
+  onlyWatches: boolean,
+): readonly Unseen[] {
+  const whyNever = whyNeverSeen(meter);
+  if (whyNever !== null) return [{ startNs: 0, endNs: durationNs, reason: whyNever, mayHaveFailed: true }];
+  // Such a client dials for its watches. An application's instance may be a standby, which can call at any time.
+  if (onlyWatches && plan.isOfTest) return [];
   const blackholes = blackholesOf(meter.instance, events).map(({ startNs, endNs }) => ({
     startNs,
     endNs: Math.min(endNs, durationNs),
     reason: "had its packets dropped or not yet retransmitted",
+    mayHaveFailed: true,
   }));
   const outside = new SpanSet(blackholes);
-  const unconnected = meter.unconnected.flatMap((span) => outside.gapsIn(span));
-  return [...blackholes, ...unconnected.map((span) => ({ ...span, reason: "had no connection" }))];
+  const inClient = meter.unseen.flatMap((time) => {
+    const mayHaveFailed = !onlyDelayed(time, longestFailoverNs(electionNs));
+    return outside.gapsIn(time).map((part) => ({ ...part, reason: REASONS[time.cause], mayHaveFailed }));
+  });
+  return [...blackholes, ...inClient];
+}
+
+/** By interval. There is no worst case without unseen time, or if that time or its outage has no known end. */
+function worstCases(
+  meter: CallMeter,
+  { unseen, silences }: Instance,
+  intervals: AppIntervals,
+): (interval: string) => Pick<InstanceSummary, "atWorst"> {
+  if (whyNeverSeen(meter) !== null) return () => ({});
+  const outages = longestByInterval(meter.gaps.possibleOutages(unseen, silences), intervals);
+  const delays = longestByInterval(new SpanSet([...unseen, ...silences]).spans, intervals);
+  return (name) => {
+    const [outage, delay] = [outages.get(name), delays.get(name)];
+    if (delay === undefined || outage?.isUnended) return {};
+    const outageNs = outage === undefined ? meter.gaps.omittedNs : Math.max(outage.ns, meter.gaps.omittedNs);
+    return { atWorst: { outageNs, delayNs: delay.ns } };
+  };
+}
+
+/** An outage of the calls that need a leader contains the outages of all calls that serializable reads have ended. */
+function outermost(outages: readonly Span[]): readonly Span[] {
+  const kept: Span[] = [];
+  for (const outage of outages.toSorted((a, b) => a.startNs - b.startNs || b.endNs - a.endNs))
+    if (outage.endNs > (kept.at(-1)?.endNs ?? Number.NEGATIVE_INFINITY)) kept.push(outage);
+  return kept;
 }
 
 /** A blackhole on an instance drops its packets before the gateway. Only such a fault records a silence of TCP. */
@@ -150,9 +211,11 @@ function blackholesOf(instance: string, events: readonly RunEvent[]): readonly S
 
 function unseenIn(periods: Instance["unseen"], time: SpanSet): Pick<InstanceSummary, "unseen"> {
   const inside = periods.filter((period) => time.overlaps(period));
-  const [first] = inside;
+  const failing = inside.find(({ mayHaveFailed }) => mayHaveFailed);
+  const first = failing ?? inside[0];
   if (first === undefined) return {};
-  return { unseen: { ns: sum(inside.map((period) => time.sharedNs(period))), reason: first.reason } };
+  const ns = sum(new SpanSet(inside).spans.map((span) => time.sharedNs(span)));
+  return { unseen: { ns, reason: first.reason, ...(failing === undefined && { onlyDelayed: true }) } };
 }
 
 function silenceIn(silences: readonly Silence[], time: SpanSet): Pick<InstanceSummary, "silence"> {

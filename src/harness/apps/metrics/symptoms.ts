@@ -37,6 +37,7 @@ export interface InstanceHistory {
   readonly outages: readonly Span[];
   readonly slowCalls: readonly Span[];
   readonly unconnected: readonly Span[];
+  readonly held: readonly Span[];
   readonly silences: readonly Span[];
   readonly lags: readonly Span[];
   readonly lostHoldsNs: readonly number[];
@@ -70,6 +71,7 @@ export function symptomsOf(
   };
   addWaits("outage", history.outages);
   addWaits("unconnected", history.unconnected);
+  addWaits("held", history.held);
   // No metric counts the calls that fail in a silence, so not even a failover excuses it.
   for (const part of history.silences.flatMap((silence) => implied.gapsIn(silence)))
     for (const interval of overlapping(intervals, part)) add("silence", interval);

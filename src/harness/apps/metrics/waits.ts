@@ -7,9 +7,9 @@ import type { Wait } from "../model/calls.ts";
 export const NOTABLE_WAIT_NS = 1e9;
 
 /** The longest pause that is taken for the backoff before a retry, whatever becomes of that retry. */
-const RETRY_PAUSE_NS = 1e9;
+export const RETRY_PAUSE_NS = 1e9;
 /** The longest pause between two failures in which an instance still counts as failing, and not as idle. */
-const FAILING_PAUSE_NS = 10e9;
+export const FAILING_PAUSE_NS = 10e9;
 
 interface Outage {
   startNs: number;
@@ -116,4 +116,12 @@ export function agesIn(slices: readonly Span[], waits: readonly Span[]): readonl
       agesNs[i] = Math.max(agesNs[i] as number, Math.min(endNs, (slices[i] as Span).endNs) - startNs);
   }
   return agesNs;
+}
+
+/** The `count` longest of `spans`, in order of time. */
+export function longest<Period extends Span>(spans: readonly Period[], count: number): Period[] {
+  return spans
+    .toSorted((a, b) => b.endNs - b.startNs - (a.endNs - a.startNs))
+    .slice(0, count)
+    .sort((a, b) => a.startNs - b.startNs);
 }

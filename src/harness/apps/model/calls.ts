@@ -8,10 +8,11 @@ import type { CallError } from "../../model/app-samples.ts";
 export type CallEnding = "answered" | "cancelled" | "unprocessed" | CallError;
 
 /**
- * Only a `call` and a `login` are counted. A `probe` tells whether its member responds, and a `queued` request for a
- * lock or leadership tells why the instance sends nothing else.
+ * Only a `call`, a `login` and a `local` call are counted. A member serves the last without a leader, as it does a
+ * serializable read. A `probe` tells whether its member responds, and a `leader-probe` is that of faultline's own
+ * client. A `queued` request for a lock or leadership tells why the instance sends nothing else.
  */
-export type CallRole = "call" | "login" | "probe" | "queued";
+export type CallRole = "call" | "login" | "local" | "probe" | "leader-probe" | "queued";
 
 /** How a response has ended a call. */
 export interface CallStatus {
@@ -24,7 +25,11 @@ export interface CallStatus {
  * Ends a call. It has no effect on one that has ended, as all do with their connection. `message` is that of the
  * store's error.
  */
-export type EndCall = (ending: CallEnding, message?: string) => void;
+export interface EndCall {
+  (ending: CallEnding, message?: string): void;
+  /** Makes a `local` call a `call`. It begins with its headers, but only its message says that it needs a leader. */
+  readonly needsLeader?: () => void;
+}
 
 /**
  * `handshake`: a gRPC client waits for the member's first frame, and holds its calls back until then. `grpc` and `http`
@@ -37,6 +42,8 @@ export interface ConnectionObserver {
   reached(state: ConnectionState): void;
   /** `timeoutMs` is the deadline that the call declares, if any. */
   beginCall(timeoutMs: number | null, role?: CallRole): EndCall;
+  /** The instance's client has held a call back for `waitedMs`. `hasFailed`: it has given up such a call. */
+  holdsCalls(waitedMs: number, hasFailed: boolean): void;
   /** The instance makes calls that cannot be read. `what` names them, as in "the v2 API". */
   hidesCalls(what: string): void;
   /** Only the first call counts. */
@@ -58,6 +65,7 @@ export interface CallObserver {
 export const UNOBSERVED_CONNECTION: ConnectionObserver = {
   reached: () => undefined,
   beginCall: () => () => undefined,
+  holdsCalls: () => undefined,
   hidesCalls: () => undefined,
   ended: () => undefined,
 };

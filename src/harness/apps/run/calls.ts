@@ -12,9 +12,10 @@ export function measureCalls(
   apps: Pick<Applications, "onEvent" | "clusterOf">,
   nowNs: () => number,
   intervalsSoFar: () => AppIntervals,
+  isOfTest: boolean,
 ): Omit<MeasuredApp, "views"> {
   const tallies = new CallTallies(intervalsSoFar);
-  const meters = instanceNames(app).map((instance) => new CallMeter(instance, nowNs, tallies));
+  const meters = instanceNames(app).map((instance) => new CallMeter(instance, nowNs, tallies, isOfTest));
   apps.onEvent(({ kind, instance }) => {
     if (kind === "output") return;
     const meter = meters.find((one) => one.instance === instance);

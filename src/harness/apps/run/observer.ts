@@ -100,7 +100,9 @@ export class AppObserver {
       else recorder?.add(event);
     });
     this.#traffic = new TrafficObserver(apps, this.#recorders, this.#etcd.client, journal.nowNs);
-    this.#calls = (plan.apps ?? []).map((app) => measureCalls(app, apps, journal.nowNs, () => this.#intervalsSoFar()));
+    this.#calls = (plan.apps ?? []).map((app) =>
+      measureCalls(app, apps, journal.nowNs, () => this.#intervalsSoFar(), plan.isOfTest === true),
+    );
   }
 
   /** Starts the applications, and waits until they are ready. Rejects with an `EnvironmentError`. */

@@ -12,7 +12,7 @@ import { instanceNames } from "../model/app.ts";
 import type { AppRecord } from "../model/checks.ts";
 
 interface RunOfApps {
-  readonly plan: Pick<Plan, "phases" | "faults">;
+  readonly plan: Pick<Plan, "phases" | "faults" | "isOfTest">;
   /** The members at the start. */
   readonly members: readonly string[];
   readonly electionTimeoutMs: number;

@@ -2,104 +2,16 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { HELD_MAX } from "../../../../src/harness/apps/metrics/call-tallies.ts";
-import { AppIntervals } from "../../../../src/harness/apps/metrics/intervals.ts";
-import type { MeasuredViews } from "../../../../src/harness/apps/metrics/summary.ts";
 import type { CallEnding } from "../../../../src/harness/apps/model/calls.ts";
-import { runSoFar, summarizeApps } from "../../../../src/harness/apps/run/summaries.ts";
 import { metricsOf } from "../../../../src/harness/metrics/metrics.ts";
-import { evaluateRunThresholds, readThresholds } from "../../../../src/harness/metrics/thresholds.ts";
-import type { RunEvent } from "../../../../src/harness/model/events.ts";
-import { parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { readThresholds } from "../../../../src/harness/metrics/thresholds.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { appTables } from "../../../../src/harness/report/text/app-table.ts";
-import { impactFacts } from "../../../../src/harness/report/text/impact/impacts.ts";
-import { measuredText } from "../../../../src/harness/report/text/threshold.ts";
 import { thresholdEvidence } from "../../../../src/harness/run/evaluate/gate.ts";
 import { thresholdWarnings } from "../../../../src/harness/run/threshold-warnings.ts";
-import { SAMPLES } from "../../../../src/harness/stored/formats/samples.ts";
 import { slowTest } from "../../../support/effort.ts";
-import { simulate, UNIFORM } from "../../metrics/simulated-store.ts";
-import { CallScript, ns } from "./script.ts";
-
-const VIEW = { prefix: "k/", put: "(?<key>k.*)" };
-const NO_STALENESS = { staleness: [] };
-
-function planOf(name: string, app: object = { view: VIEW }, fault: object = { pause: { member: "n2" } }) {
-  const plan = {
-    name: "p",
-    apps: [{ name, command: ["a"], count: 2, ...app }],
-    phases: [{ name: "steady", duration: "60s", open: { ratePerSecond: 300 }, mix: { put: 1 } }],
-    faults: [{ name: "cut", ...fault, phase: "steady", at: "10s", duration: "20s" }],
-  };
-  return parsePlan(JSON.stringify(plan), "p.yaml", () => 1, BUILT_IN);
-}
-
-interface Options {
-  readonly name?: string;
-  /** Replaces fields of the events of the fault `cut`, which lasts from 10 s to 30 s of 60 s. */
-  readonly injected?: object;
-  /** Replaces its kind and settings in the plan. */
-  readonly fault?: object;
-  readonly healed?: object;
-  readonly events?: readonly RunEvent[];
-  readonly views?: MeasuredViews;
-  readonly records?: readonly object[];
-}
-
-/** Evaluates the script as a run does, from samples that have been stored and read again. */
-function run(write: (script: CallScript) => unknown, { name = "w", views, records = [], ...changes }: Options = {}) {
-  const plan = planOf(name, undefined, changes.fault);
-  const hit = { members: ["n2"], consequence: { members: ["n2"] } };
-  const events = [
-    { atNs: 0, kind: "phase-started", phase: "steady" },
-    { atNs: 0, kind: "leader", member: "n1", term: 2 },
-    { atNs: ns(10), kind: "fault-injected", fault: "cut", description: "", ...hit, ...changes.injected },
-    { atNs: ns(30), kind: "fault-healed", fault: "cut", ...changes.healed },
-    { atNs: ns(60), kind: "phase-ended", phase: "steady" },
-    ...(changes.events ?? []),
-  ].sort((a, b) => a.atNs - b.atNs);
-  const facts = { plan, members: ["n1", "n2", "n3"], electionTimeoutMs: 1000 };
-  const script = new CallScript(plan.apps[0], (durationNs) => {
-    const known = events.filter(({ atNs }) => atNs <= durationNs);
-    return new AppIntervals(runSoFar({ ...facts, events: known, durationNs }));
-  });
-  write(script);
-  const measured = script.play(62, views);
-  const applications = summarizeApps([measured], records, { ...facts, events, durationNs: ns(62) }, []);
-  const store = simulate(UNIFORM).samples;
-  const stretches = store.stretches.map((one) => (one.name === "cut" ? { ...one, durationNs: ns(20) } : one));
-  const samples = SAMPLES.parse(JSON.parse(JSON.stringify({ ...store, ...HOST, stretches, applications })));
-  const metrics = new Map(metricsOf(samples, NO_STALENESS).map((metric) => [metric.name, metric.value]));
-  const decide = (text: string) => {
-    const { thresholds, errors } = readThresholds({ ...plan, thresholds: [`${name}.${text}`] });
-    deepEqual(errors, []);
-    return evaluateRunThresholds(thresholds, samples, NO_STALENESS)[0];
-  };
-  return {
-    samples,
-    value: (metric: string) => metrics.get(`${name}.${metric}`),
-    seconds: (metric: string) => Number(((metrics.get(`${name}.${metric}`) ?? Number.NaN) / 1e9).toFixed(2)),
-    decide,
-    threshold(text: string): string {
-      const result = decide(text);
-      return `${result.verdict}: ${measuredText(result)}`;
-    },
-    lines: () => impactFacts(samples).map((fact) => fact.join(": ")),
-    symptoms: () =>
-      applications[0].intervals.flatMap(({ name: where, instances }) =>
-        instances.flatMap(({ instance, symptoms = [] }) => symptoms.map((one) => `${where} ${instance} ${one}`)),
-      ),
-  };
-}
-
-const HOST = {
-  run: "r",
-  command: "c",
-  unsent: 0,
-  realTimeNs: 0,
-  environment: { node: "", platform: "", cpu: "", cores: 1, filesystem: "", fsyncP99Ns: null },
-};
-Object.assign(HOST.environment, { faultlineVersion: "", target: "", proxy: "" });
+import { type CallScript, ns } from "./script.ts";
+import { NO_STALENESS, planOf, run } from "./scripted-run.ts";
 
 /** Ten calls a second with a deadline of 2 s, of which every third goes to a frozen member during the fault. */
 function roundRobin(script: CallScript): void {
@@ -296,7 +208,7 @@ test("a wait belongs to the fault in full, and to the time before and after it o
   deepEqual([value("steady.call-errors"), value("cut.call-errors")], [0, 1]);
 });
 
-test("no threshold on calls passes for a time in which an instance had no connection", () => {
+test("a time in which an instance had no connection meets only the limits that hold in the worst case", () => {
   const lost = (until: number) => (script: CallScript) =>
     script
       .every(1, 0.5, 60, (at) => script.call(at, 0.01, "answered", { instance: 1 }))
@@ -304,11 +216,12 @@ test("no threshold on calls passes for a time in which an instance had no connec
       .dial(11.01, "handshake")
       .at(until, (_, connection) => connection.reached("grpc"));
   const { threshold, symptoms, lines } = run(lost(25));
-  for (const text of ["call-errors < 1%", "call-outage < 60s", "call-rate > 0.5/s", "call-max < 1s"]) {
+  for (const text of ["call-errors < 1%", "call-outage < 14s", "call-rate > 0.5/s", "call-max < 1s"]) {
     match(threshold(`cut.${text}`), /^inconclusive: .*w-n1 could not be seen for 14.0 s, since it had no connection/);
     match(threshold(`steady.${text}`), /^met/);
     match(run(lost(11.1)).threshold(`cut.${text}`), /^met/);
   }
+  for (const text of ["call-outage < 15s", "call-max < 15s"]) match(threshold(`cut.${text}`), /^met/);
   match(threshold("cut.call-rate > 5/s"), /^missed/);
   deepEqual(symptoms(), ["cut w-n1 unconnected"]);
   deepEqual(lines(), [
@@ -340,15 +253,9 @@ function thinning(script: CallScript, arrives: (i: number) => boolean): CallScri
   return script.every(0.1, 0.05, 62, (at) => (at < 10 || at > 30 || arrives(i++)) && script.call(at, 0.004));
 }
 
-test("steady calls that thin out while a connection is refused are stated, and meet no limit but on their rate", () => {
+test("steady calls that thin out while a connection is refused are stated, and leave errors and latencies undecided", () => {
   const { threshold, lines } = run((script) => thinning(refusedByN2(script), (i) => i % 3 > 0));
-  for (const text of [
-    "call-errors < 1%",
-    "call-timeouts < 1%",
-    "call-outage < 60s",
-    "call-p50 < 1s",
-    "call-max < 1s",
-  ]) {
+  for (const text of ["call-errors < 1%", "call-timeouts < 1%", "call-p50 < 1s", "call-max < 1s"]) {
     for (const where of ["cut", "run"])
       match(
         threshold(`${where}.${text}`),
@@ -356,6 +263,12 @@ test("steady calls that thin out while a connection is refused are stated, and m
       );
     for (const where of ["steady", "after-cut"]) match(threshold(`${where}.${text}`), /^met/);
   }
+  match(threshold("cut.call-outage < 1s"), /^met/, "the calls that arrived leave no room for a longer outage");
+  const stopped = run((script) => thinning(refusedByN2(script), () => false));
+  match(stopped.threshold("cut.call-outage < 19s"), /^inconclusive: .*so the outage may have lasted 19.\d s/);
+  match(stopped.threshold("cut.call-outage < 21s"), /^met/);
+  const forGood = run((script) => refusedByN2(script).every(0.1, 0.05, 10, (at) => script.call(at, 0.004)));
+  match(forGood.threshold("run.call-outage < 5m"), /^inconclusive: .*may have failed inside w-n1/);
   match(threshold("cut.call-rate > 5/s"), /^met/);
   match(threshold("cut.call-rate > 9/s"), /^missed/);
   match(

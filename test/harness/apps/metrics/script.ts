@@ -17,10 +17,10 @@ export class CallScript {
   #nowNs = 0;
 
   /** Each instance begins with one gRPC connection. */
-  constructor(app: App, intervalsSoFar: (nowNs: number) => AppIntervals = () => null as never) {
+  constructor(app: App, intervalsSoFar: (nowNs: number) => AppIntervals = () => null as never, isOfTest = false) {
     this.#app = app;
     this.#tallies = new CallTallies(() => intervalsSoFar(this.#nowNs));
-    this.#meters = instanceNames(app).map((name) => new CallMeter(name, () => this.#nowNs, this.#tallies));
+    this.#meters = instanceNames(app).map((name) => new CallMeter(name, () => this.#nowNs, this.#tallies, isOfTest));
     this.#connections = this.#meters.map((meter) => meter.connect("n1"));
     for (const connection of this.#connections) connection.reached("grpc");
   }

@@ -1,5 +1,6 @@
 /** Splits both directions of an HTTP/2 connection into gRPC calls and their messages. */
 import { unzipSync } from "node:zlib";
+import { HELD_CALLS_KEY, parseNotice } from "../../../../client/held-calls.ts";
 import { PROBE_TIMEOUT_MS } from "../../../../client/route.ts";
 import { Flag, FrameParser, FrameType, PREFACE } from "../../../../grpc/frames.ts";
 import { HeaderBlocks } from "../../../../grpc/header-blocks.ts";
@@ -118,7 +119,8 @@ function requestHeadOf(fields: readonly string[]): RequestHead {
   const timeoutMs = parseTimeout(fieldOf(fields, "grpc-timeout") ?? "");
   const isOwnClient = fieldOf(fields, "user-agent")?.startsWith("grpc-ts-faultline/") === true;
   const resemblesProbe = isOwnClient && timeoutMs === PROBE_TIMEOUT_MS && fieldOf(fields, "hasleader") === "true";
-  return { path: fieldOf(fields, ":path") ?? "", timeoutMs, resemblesProbe };
+  const notice = isOwnClient ? parseNotice(fieldOf(fields, HELD_CALLS_KEY) ?? "") : null;
+  return { path: fieldOf(fields, ":path") ?? "", timeoutMs, resemblesProbe, notice };
 }
 
 /** What a response's headers mean if they are its last. */

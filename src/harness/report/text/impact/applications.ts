@@ -58,6 +58,13 @@ const KINDS: Readonly<Record<StatedSymptom, Kind>> = {
     text: (found) =>
       `${whoText(found)} had no connection for ${waitText(found, ({ unseen }) => unseen)}, which only the rate of calls shows`,
   },
+  held: {
+    label: "calls",
+    measure: "call-rate",
+    sizeOf: ({ unseen }) => unseen?.ns ?? 0,
+    text: (found) =>
+      `${whoText(found)} held calls back for ${waitText(found, ({ unseen }) => unseen)}, while no member showed a leader`,
+  },
   silence: {
     label: "calls",
     measure: "call-rate",
@@ -93,7 +100,7 @@ export function applicationImpacts(samples: Samples): readonly Impact[] {
     const slow = firstOf("slow");
     // The calls of an outage were slow too, and so were those that failed at an ordinary deadline.
     const isSlowNews = !hasErrors || (slow?.cases[0]?.affected[0].slowestNs ?? 0) > DEADLINE_USUAL_MAX_NS;
-    const wait = firstOf("outage", "unconnected") ?? (isSlowNews ? slow : undefined);
+    const wait = firstOf("outage", "unconnected", "held") ?? (isSlowNews ? slow : undefined);
     const lag = firstOf("lag");
     const found = [firstOf("lost-hold", "lost-lease"), lag, wait, firstOf("silence")].flatMap((one) => one ?? []);
     const stated = found.map(({ symptom, cases }, i) => impactOf(symptom, cases, found[i - 1]?.cases[0]));
