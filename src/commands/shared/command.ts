@@ -1,6 +1,7 @@
 /** Defines a command: parses its options, derives the command line that repeats it, and publishes its result. */
 
 import * as commander from "commander";
+import { countBuffersApartFromHeap } from "../../env/node/buffer-accounting.ts";
 import { EXIT } from "../../harness/model/exit.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { withPinnedSources } from "../../harness/targets/source/pinned.ts";
@@ -70,6 +71,7 @@ export function defineCommand<All extends Declarations>(definition: Definition<A
       }
       if (values["verbose"] && values["quiet"]) throw new CommandError("--verbose cannot be used with --quiet");
       if (values["open"] && values["list"]) throw new CommandError("--open cannot be used with --list");
+      countBuffersApartFromHeap();
       showProgress(values["quiet"] !== true);
       publishUnfinished(name, values, texts);
       const path = parent.parent === null ? [name] : [parent.name(), name];

@@ -7,6 +7,7 @@
  */
 import { constants, type PerformanceEntry, PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
+import { countBuffersApartFromHeap } from "../../env/node/buffer-accounting.ts";
 
 /** The young generation doubles until one semi-space holds more than this, so it ends at 8 MiB. */
 const GROWS_UP_TO_BYTES = 6 * 1024 ** 2;
@@ -36,11 +37,12 @@ export function keepCollectionsShort(): void {
 }
 
 /**
- * Call before serving. V8 counts new buffers against the heap's limit, but derives that limit from the heap alone. With
- * a small heap and puts of 100 kB, it then collects the whole heap every 40 requests, which takes a third of the CPU.
- * So while major collections are frequent, the limit is set by `heapGrowingPercent`.
+ * Call before serving. Counting buffers apart is enough for the short-lived ones of lists. But the Raft log keeps those
+ * of writes, and V8 gives a small heap with many buffers little room to grow: under puts of 100 kB, collections still
+ * take a fifth of the CPU. So while they are frequent, `heapGrowingPercent` sets the limit, which halves that share.
  */
 export function keepMajorCollectionsRare(frequentMs: number = FREQUENT_MS): void {
+  countBuffersApartFromHeap();
   let lastMs = Number.NEGATIVE_INFINITY;
   let percent = 0;
   new PerformanceObserver((list) => {

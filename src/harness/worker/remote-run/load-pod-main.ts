@@ -4,11 +4,13 @@
  */
 
 import { loadEntry } from "../../../bundle/harness.ts";
+import { countBuffersApartFromHeap } from "../../../env/node/buffer-accounting.ts";
 import { exitAfterOutput, exitNow } from "../../../env/node/exit.ts";
 
 // As a container's first process, this one would ignore SIGTERM. Nothing can be saved once the pod is going away.
 process.on("SIGTERM", () => exitNow(0));
 const { serveLoadPod } = loadEntry("loadPod") as typeof import("./load-pod.ts");
+countBuffersApartFromHeap();
 const [folder = "", waitSeconds] = process.argv.slice(2);
 await serveLoadPod(folder, Number(waitSeconds) * 1000);
 await exitAfterOutput(0);
