@@ -1,8 +1,10 @@
 /** `faultline bench read-modes`: its options and its output. */
 
 import { InvalidArgumentError } from "commander";
-import { benchmarkReadModes, droppedFrom, readModePlans } from "../../harness/bench/read-modes/benchmark.ts";
+import { benchmarkReadModes, readModePlans } from "../../harness/bench/read-modes/benchmark.ts";
+import { planUseOf } from "../../harness/bench/read-modes/differences.ts";
 import type { BenchmarkConfig } from "../../harness/bench/read-modes/options.ts";
+import { differenceTexts, planLoadText } from "../../harness/bench/read-modes/plan-use.ts";
 import { atRate, overrunWarning, withinBudget } from "../../harness/bench/read-modes/time.ts";
 import { DEFAULT_WORKLOAD, defaultWorkloadIn, workloadOf } from "../../harness/bench/read-modes/workload.ts";
 import { MEMBERS_MAX } from "../../harness/model/plan.ts";
@@ -30,12 +32,16 @@ const DELAYS_MAX = 6;
 /** Scripts select results by target, size and delay, so a change of their defaults needs an upgrade step. */
 const DEFAULT_TARGETS = ["ts", "etcd@3.7.5"];
 const DEFAULT_MEMBERS = [1, 3, 5];
+const DEFAULT_DELAYS_MS = [0, 5];
 const INTEGER = /^\d+$/;
 /** Delays are exact to a microsecond. */
 const DECIMAL = /^\d+(\.\d{1,3})?$/;
 
 const OPTIONS = {
-  planArgument: argument("[plan]", "a plan from which to take the cluster, the sites, the keys and the request rate"),
+  planArgument: argument(
+    "[plan]",
+    "a plan from which to take the cluster, the sites, the keys, the load and the watchers",
+  ),
   plan: repeatable("<plan>", "another way to pass the plan argument"),
   targets: targetsOption(`the plan's target, or ${DEFAULT_TARGETS.join(",")}`, "any target except an external cluster"),
   members: option(
@@ -45,11 +51,9 @@ const OPTIONS = {
   ),
   delays: option(
     "<list>",
-    "the one-way network delays between members to test, in milliseconds, such as 0,0.6,5,20",
+    `the one-way network delays between members to test, in milliseconds, such as 0,0.6,5,20. They are tested in addition to a plan's topology (default: only the plan's topology, or ${DEFAULT_DELAYS_MS.join(",")})`,
     readDelays,
-  )
-    .default("0,5")
-    .with({ isPinned: true }),
+  ),
   rate: option(
     "<n>",
     `requests per second. This option skips the probe (default: the plan's rate; otherwise a short probe finds a rate that this host can sustain, up to ${DEFAULT_WORKLOAD.ratePerSecond})`,
@@ -77,7 +81,7 @@ export const READ_MODES: Command = defineCommand({
 });
 
 async function readModes(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
-  const { delays: delaysMs, rate, runtime, proxy, set, budget, out } = options;
+  const { rate, runtime, proxy, set, budget, out } = options;
   const [planFile, ...morePlans] = [options.planArgument ?? [], options.plan ?? []].flat();
   if (morePlans.length > 0) throw new PlanError("faultline: give one plan, either as the argument or with --plan");
   if (set !== undefined && planFile === undefined) throw new PlanError("faultline: --set needs a plan to change");
@@ -90,6 +94,7 @@ async function readModes(options: Options, line: CommandLine<typeof OPTIONS>): P
   const targets = options.targets ?? (plan === null ? DEFAULT_TARGETS : [formatTarget(plan.target, registry.targets)]);
   for (const target of targets) readLaunchedTarget(target, registry.targets, "faultline: --target");
   const members = options.members ?? (plan === null ? DEFAULT_MEMBERS : [plan.members]);
+  const delaysMs = options.delays ?? (plan?.topology === undefined ? DEFAULT_DELAYS_MS : []);
   const workload = plan === null ? defaultWorkloadIn(runtime, proxy) : workloadOf(plan, registry);
   const planned = withinBudget({ targets, members, delaysMs, workload }, budget);
   const config: BenchmarkConfig =
@@ -98,6 +103,7 @@ async function readModes(options: Options, line: CommandLine<typeof OPTIONS>): P
     line.repeat({
       targets: targets.join(","),
       members: members.join(","),
+      ...(delaysMs.length > 0 && { delays: delaysMs.join(",") }),
       ...(chosenRate !== undefined && { rate: chosenRate }),
     });
   const runCommand = (folder: string): string => commandText(["run", folder, ...line.words(PLUGIN_OPTIONS)]);
@@ -106,12 +112,15 @@ async function readModes(options: Options, line: CommandLine<typeof OPTIONS>): P
   await enterPrivateNetwork(plans, { reportsDir: out });
   return await withSeriesContext("stopping, and writing the results so far", async (context) => {
     announce(context, [], budget);
-    const dropped = loaded === null ? [] : droppedFrom(loaded, plans);
-    for (const { summary } of dropped) context.progress.log(`warning: ${summary}`);
+    const use = loaded === null ? undefined : planUseOf(loaded, config, plans);
+    if (use !== undefined) {
+      context.progress.log(planLoadText(use, workload));
+      for (const text of differenceTexts(use)) context.progress.log(`warning: ${text}`);
+    }
     const overrun = overrunWarning(config);
     if (overrun !== null) context.progress.log(`warning: ${overrun}`);
     await downloadReleases(plans, context);
-    const benchmark = { config, registry, reportsDir: out, command, runCommand };
+    const benchmark = { config: { ...config, plan: use }, registry, reportsDir: out, command, runCommand };
     return await benchmarkReadModes(benchmark, namingTargets(context, targets));
   });
 }

@@ -47,8 +47,13 @@ export function startWatchers(options: WatchersOptions): Watcher[] {
   const count = clients.watchersPerMember * members.length;
   const decoder = sharesEvents(count) ? new WatchDecoder(keys.prefixBytes.length) : undefined;
   const watchers: Watcher[] = [];
+  const plainCount = clients.plainWatcher === true ? members.length : 0;
   for (let watcher = 0; watcher < count; watcher++) {
-    const connection = watcher % (WATCH_CONNECTIONS_MAX * members.length);
+    // The plain watchers do not count, so that the others are the same with and without them.
+    const turn = watcher - plainCount;
+    const isPlain = turn < 0;
+    const connection = isPlain ? watcher : plainCount + (turn % (WATCH_CONNECTIONS_MAX * members.length));
+    const settings: Partial<Plan["clients"]> = isPlain ? { watchPrevKv: false } : clients;
     const member = members[watcher % members.length] as LoadMember;
     const { address, scheme = "http" } = member;
     const own: WatcherOptions = {
@@ -63,14 +68,14 @@ export function startWatchers(options: WatchersOptions): Watcher[] {
         prng: linkPrng.fork(),
         login: loginOf(connection),
         accountant,
-        canceller,
+        canceller: isPlain ? undefined : canceller,
       },
       // On each member, every second watcher covers only half of the keys.
-      range: randomKeys() ?? (Math.floor(watcher / members.length) % 2 === 0 ? "all" : "half"),
-      start: clients.watchFrom ?? "next",
-      prevKv: (clients.watchPrevKv ?? watcher % 2 === 1) || profile === "kubernetes",
-      progressEveryMs: clients.progressEveryMs ?? null,
-      rewatchEveryMs: clients.rewatchEveryMs ?? null,
+      range: isPlain ? "all" : (randomKeys() ?? (Math.floor(turn / members.length) % 2 === 0 ? "all" : "half")),
+      start: settings.watchFrom ?? "next",
+      prevKv: (settings.watchPrevKv ?? turn % 2 === 1) || profile === "kubernetes",
+      progressEveryMs: settings.progressEveryMs ?? null,
+      rewatchEveryMs: settings.rewatchEveryMs ?? null,
       // After a leading spread, V8 gives each object a hidden class of its own, which costs 2 µs for each response.
       ...common,
     };

@@ -83,7 +83,8 @@ export function latenciesOf(
  * than at the next revision is late, or skips events, by the plan's design.
  */
 export function timedWatchers({ members, clients }: Pick<Plan, "members" | "clients">): number {
-  return clients.watchersPerMember > 0 && (clients.watchFrom ?? "next") === "next" ? members : 0;
+  const startsNext = clients.plainWatcher === true || (clients.watchFrom ?? "next") === "next";
+  return clients.watchersPerMember > 0 && startsNext ? members : 0;
 }
 
 /** The recorded events of the first `watchers` watchers. */

@@ -8,7 +8,8 @@ import { timedWatchers } from "./latest-latencies.ts";
 
 /** Whether the first watcher of each member is owed every event, so that they can be held against each other. */
 export function hasCompleteWatchers(plan: Pick<Plan, "members" | "clients">): boolean {
-  return timedWatchers(plan) > 0 && (plan.clients.watchedKeys ?? null) === null;
+  const { plainWatcher = false, watchedKeys = null } = plan.clients;
+  return timedWatchers(plan) > 0 && (plainWatcher || watchedKeys === null);
 }
 
 /** Counts the events of each interval's puts at one watcher of each member. */

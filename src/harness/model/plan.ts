@@ -306,6 +306,11 @@ interface ClientPlan {
   /** Number of consecutive keys that each watcher watches. Default: the whole key space or its second half. */
   readonly watchedKeys?: number | null;
   /**
+   * Whether each member's first watcher is exempt from the settings above and from `cancel`, and has a connection of
+   * its own. It then gets every event once. Default: false.
+   */
+  readonly plainWatcher?: boolean | undefined;
+  /**
    * Number of auth users, assigned to connections round-robin; unauthenticated requests are rejected. Default: 0, auth
    * off.
    */

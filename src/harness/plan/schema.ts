@@ -39,7 +39,7 @@ const STEPS_MAX = 100;
 const PROGRESS_MIN_MS = 5;
 const REWATCH_MIN_MS = 20;
 const REVISIONS_AHEAD_MAX = 1_000_000_000;
-const WATCHERS_MAX = 10_000;
+export const WATCHERS_MAX = 10_000;
 const KEYS_MAX = 10_000_000;
 export const CONNECTIONS_MAX = 100;
 export const VALUE_MAX_BYTES: number = 1 << 20;
@@ -249,6 +249,12 @@ const clientFields = z.strictObject({
     .nullable()
     .default(null)
     .describe("Number of consecutive keys per watcher. Default: all keys, or half of them for every second watcher."),
+  plainWatcher: z
+    .boolean()
+    .describe(
+      "Exempts each member's first watcher from the other settings of watchers and from `cancel`: it keeps one watch of all keys, on a connection of its own. Default: false.",
+    )
+    .optional(),
   users: count(100, 0)
     .default(0)
     .describe("Enables authentication with this many read-write users, assigned to the connections round-robin."),

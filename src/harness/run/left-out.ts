@@ -16,16 +16,19 @@ export function droppedThresholds(plan: Plan, kept: readonly string[], reason: s
   return droppedWarning("thresholds", dropped, reason);
 }
 
-/** Like `droppedThresholds`, for the checks that the plan lists, or that come with its workloads or applications. */
+/** Like `droppedThresholds`, for the `askedChecks`. */
 export function droppedChecks(whole: LoadedPlan, kept: readonly string[], reason: string): readonly Evidence[] {
-  const { plan, registry, hasDefaultChecks = false } = whole;
-  const ofParts = [...checksByPart(plan, registry).values()].flat();
-  const asked = plan.checks.filter((name) => !hasDefaultChecks || ofParts.includes(name));
   return droppedWarning(
     "checks",
-    asked.filter((name) => !kept.includes(name)),
+    askedChecks(whole).filter((name) => !kept.includes(name)),
     reason,
   );
+}
+
+/** The checks that the plan lists, or else those that come with its workloads, applications and plugins. */
+export function askedChecks({ plan, registry, hasDefaultChecks = false }: LoadedPlan): readonly string[] {
+  const ofParts = [...checksByPart(plan, registry).values()].flat();
+  return plan.checks.filter((name) => !hasDefaultChecks || ofParts.includes(name));
 }
 
 /** One warning for each part of the plan that has a check which the plan does not list. */

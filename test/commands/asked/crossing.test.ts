@@ -11,7 +11,9 @@ import { programFor } from "../../../src/commands/program.ts";
 import { prepareCapacity } from "../../../src/harness/bench/capacity/prepare.ts";
 import { prepareComparison } from "../../../src/harness/bench/compare/prepare.ts";
 import { prepareCosts } from "../../../src/harness/bench/costs/prepare.ts";
-import { droppedFrom, readModePlans } from "../../../src/harness/bench/read-modes/benchmark.ts";
+import { readModePlans } from "../../../src/harness/bench/read-modes/benchmark.ts";
+import { planUseOf } from "../../../src/harness/bench/read-modes/differences.ts";
+import { differenceTexts } from "../../../src/harness/bench/read-modes/plan-use.ts";
 import { withinBudget } from "../../../src/harness/bench/read-modes/time.ts";
 import { workloadOf } from "../../../src/harness/bench/read-modes/workload.ts";
 import { readThresholds } from "../../../src/harness/metrics/thresholds.ts";
@@ -102,7 +104,7 @@ const COLUMNS: Readonly<Record<string, (given: Given) => Promise<Start>>> = {
       workload: workloadOf(loaded.plan, BUILT_IN),
     };
     const runs = readModePlans(withinBudget(config, undefined), BUILT_IN);
-    return { plans: runs.map(({ plan }) => plan), said: droppedFrom(loaded, runs) };
+    return { plans: runs.map(({ plan }) => plan), said: differenceTexts(planUseOf(loaded, config, runs)) };
   },
   async hunt({ plan: argument, set, target }) {
     const { warnings, ...loaded } = await loadBasePlan(argument, { set: settingTexts(set), target, trust: true });

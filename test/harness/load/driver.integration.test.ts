@@ -876,3 +876,21 @@ test("watchPrevKv decides for all watchers whether they request prev_kv", async 
       { plan: { ...plan, clients: { ...plan.clients, watchPrevKv } } },
     );
 });
+
+test("plainWatcher exempts each member's first watcher from the settings of the others", async () => {
+  const clients = { ...plan.clients, watchersPerMember: 2, watchedKeys: 1, watchPrevKv: true, plainWatcher: true };
+  await withDriver(
+    async ({ driver }) => {
+      await driver.runPhase(closed);
+      assert.equal(await driver.watchersCaughtUp(LONG_MS), true);
+      const events = Map.groupBy(ofType(driver, "event"), ({ watcher }) => watcher < plan.members);
+      const kindsOf = (own) =>
+        [...Map.groupBy(own, ({ watcher }) => watcher).values()].map(
+          (all) => `${new Set(all.map(({ key }) => key)).size > 1} ${all[0].previous !== undefined}`,
+        );
+      assert.deepEqual(kindsOf(events.get(true)), Array(plan.members).fill("true false"));
+      assert.deepEqual(new Set(kindsOf(events.get(false))), new Set(["false true"]));
+    },
+    { plan: { ...plan, clients } },
+  );
+});

@@ -1,21 +1,17 @@
 /** The table that answers "which read mode?": latency, availability and staleness by role or site of one cluster. */
-import { formatDuration, formatRoughDuration, formatShare, NO_VALUE } from "../../model/format.ts";
+import { formatCount, formatDuration, formatRoughDuration, formatShare, NO_VALUE } from "../../model/format.ts";
 import { type Html, html } from "../../report/document/html.ts";
 import type { TextBlock } from "../../report/document/result.ts";
 import { dataTable, type Row } from "../../report/document/table.ts";
 import { hasMark, withMark } from "./disturbance.ts";
 import type { Service } from "./observations.ts";
-import { ACCESS_MODES, type AccessMode } from "./options.ts";
-import type { Partition, Place, Places } from "./places.ts";
-
-const MODE_LABELS: Readonly<Record<AccessMode, string>> = {
-  linearizable: "linearizable read",
-  serializable: "serializable read",
-  watch: "watch",
-};
+import { type AccessMode, READ_MODES } from "./options.ts";
+import { ofLists, type Partition, type Place, type Places } from "./places.ts";
 
 export const ANSWER_STYLE = `
 .answer { margin: 14px 0 8px; } .answer table { table-layout: fixed; } .answer thead th:first-child { width: 16%; }
+.answer.lists thead th:first-child { width: 11%; }
+.answer .scroll { overflow: visible; } .answer thead th { position: sticky; top: 0; background: var(--card); }
 .answer .data :is(th, td) { text-align: left; white-space: normal; } .answer thead th { color: var(--ink); font-size: 14px; }
 .answer ~ p { font-size: 13px; } .answer small { font-size: 13px; color: var(--soft); }
 .answer td:has(.down) { background: color-mix(in srgb, var(--invalid) 11%, transparent); } .answer .down b { color: var(--invalid); }
@@ -25,6 +21,7 @@ export const ANSWER_STYLE = `
   main .data tr { grid-template-columns: repeat(2, 1fr); }
   .answer .data tr { grid-template-columns: repeat(3, 1fr); gap: 2px; }
   .answer .data [data-label] { justify-content: start; padding: 3px 4px; } .answer .tail { display: block; }
+  .answer.lists .data tr { grid-template-columns: repeat(2, 1fr); } .answer.lists .data td:last-child { grid-column: 1 / -1; }
 }
 `;
 
@@ -42,27 +39,41 @@ interface Cell {
   readonly age: string;
 }
 
+/** One way to learn a value, as the clients of one place saw it. */
+interface Access {
+  readonly mode: AccessMode;
+  /** Its names on the page and in the terminal. */
+  readonly title: string;
+  readonly label: string;
+  /** For lists, it has them in place of its gets. */
+  readonly place: Place;
+}
+
 interface Group {
   readonly heading: string;
-  /** Whether the terminal has room for the share of old values. The page always shows it. */
+  /** Whether the terminal has room for the count of old values. The page always shows it. */
   readonly showsOldValues: boolean;
   readonly rows: readonly { readonly label: string; readonly place: Place }[];
 }
 
-/** The table for the page, with a column for each access mode. */
+/** The table for the page, with a column for each access. */
 export function answerHtml(places: Places): Html {
   const rows = groupsOf(places).flatMap(({ heading, rows }): Row[] => [
     { heading },
     ...rows.map(({ label, place }) => [
       label,
-      ...ACCESS_MODES.map((mode) => cellHtml(cellOf(place, mode), oldValuesText(place, mode))),
+      ...accessesOf(place).map((access) => cellHtml(cellOf(access), oldValuesSentence(access))),
     ]),
   ]);
-  const columns = [{ title: "client of", kind: "name" } as const, ...Object.values(MODE_LABELS)];
-  return html`<div class="answer">${dataTable(columns, rows)}</div>`;
+  const titles = places.byRole
+    .slice(0, 1)
+    .flatMap(accessesOf)
+    .map(({ title }) => title);
+  const table = dataTable([{ title: "client of", kind: "name" }, ...titles], rows);
+  return html`<div class="${hasLists(places) ? "answer lists" : "answer"}">${table}</div>`;
 }
 
-/** The same for the terminal and Markdown: a table for each state of the cluster, with a row for each access mode. */
+/** The same for the terminal and Markdown: a table for each state of the cluster, with a row for each access. */
 export function answerTables(places: Places): readonly TextBlock[] {
   return groupsOf(places).map(({ heading, showsOldValues, rows }) => ({
     columns: [
@@ -75,10 +86,13 @@ export function answerTables(places: Places): readonly TextBlock[] {
       ...(showsOldValues ? ["old values"] : []),
     ],
     rows: rows.flatMap(({ label, place }) =>
-      ACCESS_MODES.map((mode) => {
-        const { lead, tail, availability, age } = cellOf(place, mode);
-        const oldValues = showsOldValues ? [oldValuesText(place, mode)] : [];
-        return [label, mode, lead, tail, availability, age, ...oldValues].map((text) => text || NO_VALUE);
+      accessesOf(place).map((access) => {
+        const { lead, tail, availability, age } = cellOf(access);
+        const oldValues =
+          showsOldValues && access.mode === "serializable" ? oldValuesText(access.place.serializable) : "";
+        return [label, access.label, lead, tail, availability, age, ...(showsOldValues ? [oldValues] : [])].map(
+          (text) => text || NO_VALUE,
+        );
       }),
     ),
   }));
@@ -89,12 +103,14 @@ export function hasMajorityRow({ partitions }: Places): boolean {
   return partitions.some(({ others }) => others.hasQuorum);
 }
 
-/** Whether a row has successes, but too few for a p99. */
-export function lacksTail(places: Places): boolean {
-  const services = groupsOf(places).flatMap(({ rows }) =>
-    rows.flatMap(({ place }) => ACCESS_MODES.map((mode) => place[mode])),
-  );
-  return services.some(({ successes, p99Ns }) => successes > 0 && p99Ns === null);
+export function hasLists({ byRole }: Places): boolean {
+  return ofLists(byRole).length > 0;
+}
+
+/** Whether a row has successes, but too few for this percentile. */
+export function lacksPercentile(places: Places, percentile: "p50" | "p99"): boolean {
+  const accesses = groupsOf(places).flatMap(({ rows }) => rows.flatMap(({ place }) => accessesOf(place)));
+  return accesses.some(({ place, mode }) => place[mode].successes > 0 && place[mode][`${percentile}Ns`] === null);
 }
 
 /** The healthy cluster by site, if it has the sites of a plan, and otherwise by role. */
@@ -123,14 +139,35 @@ export function percentileText(service: Service, percentile: "p50" | "p99"): str
   return withMark(service, percentile, formatDuration(service[`${percentile}Ns`]));
 }
 
+/** For example "3 of 1,200". A share would look like a property of the store, but it depends on the load's keys. */
+export function oldValuesText(reads: Service): string {
+  const { outdated, successes } = reads;
+  if (outdated === null) return "";
+  return `${withMark(reads, "outdated", formatCount(Math.round(outdated * successes)))} of ${formatCount(successes)}`;
+}
+
+function accessesOf(place: Place): readonly Access[] {
+  const [lists] = ofLists([place]);
+  const reads = (noun: string, of: Place): readonly Access[] =>
+    READ_MODES.toReversed().map((mode) => {
+      const title = `${mode} ${noun}`;
+      return { mode, title, label: lists === undefined ? mode : title, place: of };
+    });
+  return [
+    ...(lists === undefined ? reads("read", place) : [...reads("get", place), ...reads("list", lists)]),
+    { mode: "watch", title: "watch", label: "watch", place },
+  ];
+}
+
 function groupsOf(places: Places): readonly Group[] {
   const healthy = healthyPlaces(places).map((place) => ({ label: labelOf(place), place }));
   return [{ heading: "Healthy", showsOldValues: true, rows: healthy }, ...places.partitions.map(partitionGroup)];
 }
 
-function partitionGroup({ isolated, others }: Partition): Group {
+function partitionGroup({ isolated, others, leaderSite }: Partition): Group {
+  const leader = isolated.hasLeader || leaderSite === undefined ? "" : ` while ${leaderSite} leads`;
   return {
-    heading: `Partitioned: ${labelOf(isolated)} is cut off`,
+    heading: `Partitioned: ${labelOf(isolated)} is cut off${leader}`,
     showsOldValues: false,
     rows: [
       { label: isolated.name === "follower" ? "that follower" : placeText(isolated), place: isolated },
@@ -143,7 +180,7 @@ function labelOf(place: Place): string {
   return place.hasLeader && place.name !== "leader" ? `${placeText(place)} (leader)` : placeText(place);
 }
 
-function cellOf(place: Place, mode: AccessMode): Cell {
+function cellOf({ place, mode }: Access): Cell {
   const service = place[mode];
   const { answered, p99Ns } = service;
   const isWatch = mode === "watch";
@@ -175,20 +212,25 @@ function cellOf(place: Place, mode: AccessMode): Cell {
 function ageText(place: Place, mode: AccessMode): string {
   const { staleNs } = place[mode];
   if (staleNs === null) return "";
-  if (staleNs === 0) return mode === "linearizable" ? "current" : "no lag seen";
+  if (mode === "linearizable" && staleNs === 0) return "current";
   if (isLeftBehind(place)) return "lags without bound";
+  // Without a quorum a member gets no writes, so it is current only for as long as no other member accepts one.
+  if (staleNs === 0) return place.hasQuorum ? "no lag seen" : "no write to miss";
   return `up to ${withMark(place[mode], "stale", formatRoughDuration(staleNs))} behind`;
 }
 
-function oldValuesText({ serializable }: Place, mode: AccessMode): string {
-  if (mode !== "serializable" || serializable.outdated === null) return "";
-  return withMark(serializable, "outdated", formatShare(serializable.outdated, 1));
+/** Gives the count with its reason. Without a lag there is nothing to count. */
+function oldValuesSentence({ place: { serializable }, mode }: Access): string {
+  if (mode !== "serializable" || serializable.outdated === null || serializable.staleNs === 0) return "";
+  if (serializable.outdated === 0)
+    return `none of ${formatCount(serializable.successes)} reads happened to hit a changed key`;
+  return `${oldValuesText(serializable)} reads hit a changed key and got an old value`;
 }
 
 function cellHtml({ state, lead, isLeadMarked, tail, availability, age }: Cell, oldValues: string): Html {
   const median = isLeadMarked ? html`<b class="soft">${lead}</b>` : html`<b>${lead}</b>`;
   const remarks = [availability, age].filter((text) => text !== "");
-  const old = oldValues === "" ? null : html`<br>${oldValues} returned an old value`;
+  const old = oldValues === "" ? null : html`<br>${oldValues}`;
   const p99 = tail === "" ? null : html` <small class="tail">p99 ${tail}</small>`;
   return html`<div class="${state}"><div>${median}${p99}</div><small>${remarks.join(", ")}${old}</small></div>`;
 }

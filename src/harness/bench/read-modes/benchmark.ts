@@ -2,14 +2,12 @@
 
 import { dirname, join } from "node:path";
 import type { RunEvent } from "../../model/events.ts";
-import type { Evidence } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import { parsePlan } from "../../plan/plan.ts";
 import type { Registry } from "../../registry.ts";
 import type { ResultDocument } from "../../report/document/result.ts";
 import { readRunTables } from "../../run/evaluate/read-tables.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
-import { droppedChecks, droppedThresholds } from "../../run/left-out.ts";
 import { type LoadedPlan, randomSeed } from "../../run/plan-file.ts";
 import type { SeriesContext } from "../../run/series/series.ts";
 import { runPlan } from "../../run-plan.ts";
@@ -35,13 +33,6 @@ interface BenchmarkOptions {
 export function readModePlans(config: BenchmarkConfig, registry: Registry): readonly LoadedPlan[] {
   const written = setupsOf(config).flatMap((setup) => [planOf(setup), partitionPlanOf(setup) ?? []].flat());
   return written.map((one) => ({ plan: parse(one, registry), registry }));
-}
-
-/** The warnings about what the user's plan asks to have checked, and the benchmark's `runs` do not. */
-export function droppedFrom(whole: LoadedPlan, runs: readonly LoadedPlan[]): readonly Evidence[] {
-  const reason = "the benchmark sends its own load, and injects its own faults";
-  const checks = runs.flatMap(({ plan }) => plan.checks);
-  return [...droppedThresholds(whole.plan, [], reason), ...droppedChecks(whole, checks, reason)];
 }
 
 function parse(written: WrittenPlan, registry: Registry): Plan {

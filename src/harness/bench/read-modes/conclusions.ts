@@ -5,11 +5,11 @@
 import { sum } from "../../../base/sum.ts";
 import { isFarOff, lacksMeasurement } from "../../model/delays.ts";
 import { formatCount, formatRoughDuration, formatShare } from "../../model/format.ts";
-import { healthyPlaces, isLeftBehind, pauseOf, percentileText, placeText } from "./answer.ts";
+import { hasLists, healthyPlaces, isLeftBehind, oldValuesText, pauseOf, percentileText, placeText } from "./answer.ts";
 import { hasMark } from "./disturbance.ts";
 import type { Service } from "./observations.ts";
 import { READ_MODES } from "./options.ts";
-import { type Place, sidesOf } from "./places.ts";
+import { ofLists, type Partition, type Place, sidesOf } from "./places.ts";
 import type { ClusterResult } from "./series.ts";
 
 interface Conclusions {
@@ -40,8 +40,7 @@ export function conclude(cluster: ClusterResult): Conclusions {
       advice,
     };
   }
-  const slowest = worst(places, ({ linearizable }) => linearizable.p50Ns);
-  if (slowest === undefined || readsOf(cluster).some(({ p50Ns }) => p50Ns === null))
+  if (lacksMedians(places))
     return {
       isAnswered: false,
       answer: "Cannot tell how much time serializable reads save, because too few reads succeeded.",
@@ -51,14 +50,21 @@ export function conclude(cluster: ClusterResult): Conclusions {
   return {
     isAnswered: true,
     answer: `${answerText(cluster)}${roundTripCaveat(cluster)}.`,
-    findings: [[latencyText(slowest), ...oldValueFindings(places), ...lagFindings(places)].join(" "), ...partitioned],
+    findings: [
+      [...readFindings(places, nounOf(cluster)), ...watchFindings(places)].join(" "),
+      ...(hasLists(cluster) ? [readFindings(ofLists(places), "list").join(" ")] : []),
+      ...partitioned,
+    ],
     advice: partitionAdvice(cluster),
   };
 }
 
-/** Whether the host disturbed the median latency of a read in the healthy cluster, on which the answer rests. */
+/** Whether the host disturbed the median latency of a get in the healthy cluster, on which the answer rests. */
 export function isDisturbed(cluster: ClusterResult): boolean {
-  const places = healthyPlaces(cluster);
+  return hasDisturbedMedians(healthyPlaces(cluster));
+}
+
+function hasDisturbedMedians(places: readonly Place[]): boolean {
   if (
     places.some(
       ({ linearizable, serializable }) => hasMark(linearizable, "p50") || serializable.disturbed.includes("p50"),
@@ -78,8 +84,15 @@ function savesLittle(places: readonly Place[]): boolean {
   return places.every((place) => savingNs(place) < SAVING_MIN * (place.linearizable.p50Ns ?? 0));
 }
 
-function readsOf(cluster: ClusterResult): readonly Service[] {
-  return healthyPlaces(cluster).flatMap((place) => READ_MODES.map((mode) => place[mode]));
+function lacksMedians(places: readonly Place[]): boolean {
+  return places.length === 0 || places.some((place) => READ_MODES.some((mode) => place[mode].p50Ns === null));
+}
+
+/** What a sentence calls the reads of one key, or of a range of keys. */
+type Noun = "read" | "get" | "list";
+
+function nounOf(cluster: ClusterResult): Noun {
+  return hasLists(cluster) ? "get" : "read";
 }
 
 /** What disturbed a cluster of which `isDisturbed` holds, and what to do about it. */
@@ -94,12 +107,19 @@ export function disturbanceOf({ limits }: ClusterResult): { readonly cause: stri
 }
 
 function answerText(cluster: ClusterResult): string {
-  const places = healthyPlaces(cluster);
-  if (savesLittle(places))
-    return `Keep linearizable reads: serializable ones save less than ${100 * SAVING_MIN} % of a read's time`;
-  const most = formatRoughDuration(Math.max(...places.map(savingNs)));
-  if (cluster.members === 1) return `With a single member, serializable reads save ${most} of a typical read`;
-  return `Use serializable reads only where an old value is acceptable: they save up to ${most} of a typical read`;
+  const gets = healthyPlaces(cluster);
+  const lists = ofLists(gets);
+  const hasListMedians = !lacksMedians(lists) && !hasDisturbedMedians(lists);
+  const noun = nounOf(cluster);
+  if (savesLittle(gets) && (!hasListMedians || savesLittle(lists))) {
+    const measured = hasListMedians ? "read" : noun;
+    return `Keep linearizable ${measured}s: serializable ones save less than ${100 * SAVING_MIN} % of a ${measured}'s time`;
+  }
+  const savingText = (places: readonly Place[], of: Noun): string =>
+    `${savesLittle(places) ? "little" : formatRoughDuration(Math.max(...places.map(savingNs)))} of a typical ${of}`;
+  const savings = [savingText(gets, noun), ...(hasListMedians ? [savingText(lists, "list")] : [])].join(" and ");
+  if (cluster.members === 1) return `With a single member, serializable reads save ${savings}`;
+  return `Use serializable reads only where an old value is acceptable: they save ${savesLittle(gets) ? "" : "up to "}${savings}`;
 }
 
 /** Names the round trips that the answer holds for, if they may not be the requested ones. */
@@ -112,38 +132,53 @@ function roundTripCaveat({ roundTrips }: ClusterResult): string {
   return caveats.length === 0 ? "" : `, at ${caveats.join(", and at ")}`;
 }
 
-function latencyText(place: Place): string {
+/** The medians and the staleness of one kind of read in the healthy cluster. */
+function readFindings(places: readonly Place[], noun: Noun): readonly string[] {
+  return [latencyText(places, noun), ...lagFindings(places, noun), ...oldValueFindings(places, noun)];
+}
+
+function latencyText(places: readonly Place[], noun: Noun): string {
+  const cannotTell = `Cannot tell how much time serializable ${noun}s save, because`;
+  if (hasDisturbedMedians(places)) return `${cannotTell} the host disturbed their medians.`;
+  const place = worst(places, ({ linearizable }) => linearizable.p50Ns);
+  if (place === undefined || lacksMedians(places))
+    return `${cannotTell} too few succeeded. A larger budget gives more.`;
   const [serializable, linearizable] = READ_MODES.map((mode) => percentileText(place[mode], "p50"));
-  const start = `Through ${placeText(place)}, the median read takes`;
+  const start = `Through ${placeText(place)}, the median ${noun} takes`;
   if (hasMark(place.serializable, "p50"))
-    return `${start} ${linearizable} if linearizable. Serializable reads were sent too late to measure their median exactly.`;
+    return `${start} ${linearizable} if linearizable. Serializable ${noun}s were sent too late to measure their median exactly.`;
   return `${start} ${serializable} if serializable and ${linearizable} if linearizable.`;
 }
 
-function oldValueFindings(places: readonly Place[]): readonly string[] {
+function oldValueFindings(places: readonly Place[], noun: Noun): readonly string[] {
   const place = worst(places, ({ serializable }) => serializable.outdated);
   if (place === undefined) return [];
   if (hasMark(place.serializable, "outdated"))
-    return ["Serializable reads can return an old value, but a stall of the host prevented measuring how often."];
-  const { outdated, successes } = place.serializable;
-  if (!outdated) {
-    const reads = formatCount(sum(places.map(({ serializable }) => serializable.successes)));
-    const hasLag = places.some(({ serializable }) => (serializable.staleNs ?? 0) > 0);
-    const reason = hasLag ? ", because few reads hit a key that was just written" : "";
-    return [`In the healthy cluster, none of ${reads} serializable reads returned an old value${reason}.`];
-  }
-  const count = `${formatCount(Math.round(outdated * successes))} of ${formatCount(successes)} through ${placeText(place)}`;
-  return [
-    `In the healthy cluster, up to ${formatShare(outdated, 1)} of serializable reads returned an old value (${count}).`,
-  ];
+    return [`Serializable ${noun}s can return an old value, but a stall of the host prevented measuring how often.`];
+  if (place.serializable.outdated !== 0)
+    return [
+      `Through ${placeText(place)}, ${oldValuesText(place.serializable)} serializable ${noun}s hit a key that was just written, and returned an old value.`,
+    ];
+  const reads = formatCount(sum(places.map(({ serializable }) => serializable.successes)));
+  const hasLag = places.some(({ serializable }) => (serializable.staleNs ?? 0) > 0);
+  const reason = hasLag ? "because none happened to hit a key that was just written" : "but that is no guarantee";
+  return [`None of ${reads} serializable ${noun}s returned an old value, ${reason}.`];
 }
 
-function lagFindings(places: readonly Place[]): readonly string[] {
+function lagFindings(places: readonly Place[], noun: Noun): readonly string[] {
   const reads = worst(places, ({ serializable }) => serializable.staleNs)?.serializable;
   if (!reads?.staleNs) return [];
   if (hasMark(reads, "stale")) return ["A stall prevented measuring how far a healthy member falls behind."];
   return [
-    `A healthy member was up to ${formatRoughDuration(reads.staleNs)} behind, so a serializable read can miss a write that recent.`,
+    `A healthy member was up to ${formatRoughDuration(reads.staleNs)} behind, so a serializable ${noun} can miss a write that recent.`,
+  ];
+}
+
+function watchFindings(places: readonly Place[]): readonly string[] {
+  const place = worst(places, ({ watch }) => watch.p50Ns);
+  if (place === undefined || hasMark(place.watch, "p50")) return [];
+  return [
+    `Through ${placeText(place)}, the median watch event arrives ${percentileText(place.watch, "p50")} after its write began.`,
   ];
 }
 
@@ -176,15 +211,22 @@ function partitionAdvice({ partitions }: ClusterResult): string | null {
     return `${advice} In a partition, linearizable reads stopped on the majority side too.`;
   if (stopped.length > 0)
     return `${advice} Run again on an idle host to see whether the majority serves linearizable reads in a partition.`;
-  const reads = worst(majorities, (place) => pauseOf(place, "linearizable"))?.linearizable;
+  const pauseIn = (partition: Partition): number | null => {
+    const { majority } = sidesOf(partition);
+    return majority.hasQuorum ? pauseOf(majority, "linearizable") : null;
+  };
+  const paused = partitions.filter((partition) => pauseIn(partition) !== null);
+  const longest = worst(paused, pauseIn);
+  const reads = longest && sidesOf(longest).majority.linearizable;
   if (!reads?.pauseNs) return advice;
   const length = reads.disturbed.includes("pause")
     ? "run again on an idle host to measure its length"
     : `up to ${formatRoughDuration(reads.pauseNs)} here`;
-  return `${advice} Allow for a pause when a partition begins (${length}).`;
+  const isOnlyForLeader = paused.every((partition) => sidesOf(partition).minority.hasLeader);
+  return `${advice} Allow for a pause when ${isOnlyForLeader ? "the leader is cut off" : "a partition begins"} (${length}).`;
 }
 
-/** The place with the greatest value, of those that have one. */
-function worst(places: readonly Place[], valueAt: (place: Place) => number | null): Place | undefined {
-  return places.filter((place) => valueAt(place) !== null).sort((a, b) => (valueAt(b) ?? 0) - (valueAt(a) ?? 0))[0];
+/** The item with the greatest value, of those that have one. */
+function worst<Item>(items: readonly Item[], valueAt: (item: Item) => number | null): Item | undefined {
+  return items.filter((item) => valueAt(item) !== null).sort((a, b) => (valueAt(b) ?? 0) - (valueAt(a) ?? 0))[0];
 }

@@ -24,21 +24,26 @@ import { limitCaveats, limitText } from "../../report/text/limit.ts";
 import { PATH_TEXTS } from "../../report/text/method.ts";
 import { TargetNames } from "../../report/text/target-names.ts";
 import { saveResult } from "../../run/series/save-result.ts";
-import { ANSWER_STYLE, answerHtml, answerTables, hasMajorityRow, lacksTail } from "./answer.ts";
+import { ANSWER_STYLE, answerHtml, answerTables, hasLists, hasMajorityRow, lacksPercentile } from "./answer.ts";
 import { ageChart, CHART_STYLE, rateChart, roundTripChart } from "./chart.ts";
 import { conclude, isDisturbed } from "./conclusions.ts";
 import { type Featured, fallbackText, featuredOf } from "./featured.ts";
 import { clusterText } from "./options.ts";
+import { differenceTexts, mixText, planLoadText } from "./plan-use.ts";
 import type { ClusterResult, ReadModesResult } from "./series.ts";
 import { THROUGHPUT_LEGEND, throughputTable } from "./table.ts";
 
 const ANSWER_LEGEND =
-  "Each cell begins with the median latency; for a watch, that is the time from the start of a put to its event. The time behind is the longest lag seen on any key, not a guarantee. A read returns an old value only if its own key was written within the lag, which is more likely for keys that change often, and in a longer partition.";
+  "Each cell begins with the median latency; for a watch, that is the time from the start of a write, through any member, to its event. The time behind is the longest lag seen on any key, not a guarantee.";
+const OLD_VALUES_LEGEND =
+  "A read returns an old value only if one of its own keys was written within the lag. A low count therefore shows how rarely this load hit such a key, and not that the read is safe.";
 const STATE_LEGEND =
   "A cell is red if nothing was served or delivered. It is yellow if the service paused, if less than 99 % succeeded, or if the data kept ageing. “Current” and “no lag seen” mean that the clients were never behind an acknowledged write.";
 const MAJORITY_LEGEND =
   "The majority's row pools the clients of its leader with those of its followers. If its latency is below that of a healthy follower, that does not show that the partition made reads faster.";
 const TAIL_LEGEND = `A p99 is shown as ${NO_VALUE} if its row has fewer than 1,000 successes.`;
+const MEDIAN_LEGEND = `A median is shown as ${NO_VALUE} if it has fewer than 10 successes.`;
+const GETS_LEGEND = "These reads are gets, without lists.";
 const RUNS_LEGEND =
   "The checks linearizable, serializable and watch verify the responses of those modes. The check converged verifies that all members reach the same revision without losing an acknowledged write, and the check hashes that they hold the same data. Each link works only if the run's folder is beside this page.";
 const SWEEP_LEGEND = "A run with “rising rates” measures the chart under “Latency and load”.";
@@ -48,10 +53,10 @@ const METHOD: readonly Fact[] = [
     "read modes",
     "A serializable read is served by the member that receives it. A linearizable read first waits for a quorum to confirm the leader.",
   ],
-  ["clients", "Each stays with one member, which it still reaches during a partition. Puts go through all members."],
+  ["clients", "Each stays with one member, which it still reaches during a partition. Writes go through all members."],
   [
     "watches",
-    "Each member has one watch of all keys. It does not set require-leader, with which a member that has lost its leader would cancel it.",
+    "They are measured on one watch of all keys on each member. It does not set require-leader, with which a member that has lost its leader would cancel it.",
   ],
   [
     "latency",
@@ -59,7 +64,7 @@ const METHOD: readonly Fact[] = [
   ],
   [
     "availability",
-    "The share of reads that were served, or of acknowledged puts that were delivered, within the timeout. A pause is the longest wait for any success, or for any event while puts were sent. It comes from one partition, and election timeouts are random. Errors that a partition explains are measured, but do not fail the benchmark.",
+    "The share of reads that were served, or of acknowledged writes that were delivered, within the timeout. A pause is the longest wait for any success, or for any event while writes were sent. It comes from one partition, and election timeouts are random. Errors that a partition explains are measured, but do not fail the benchmark.",
   ],
   ["staleness", MEASURES.staleness.definition],
   ["old values", MEASURES.outdated.definition],
@@ -107,6 +112,7 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
     outcome,
     ...(hasPassed ? answerHead(first, others.length > 0, fallback) : { headline: headlineOf(outcome, checked) }),
     caveats: clusters.flatMap((cluster) => caveatsOf(cluster, answering.includes(cluster) && !isDisturbed(cluster))),
+    measured: planSummary(result, first),
     measuresAvailability: true,
     warnings: answering.flatMap(roundTripWarnings),
     json: { command, ...stored },
@@ -129,6 +135,7 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
         only: ["terminal", "markdown"],
         blocks: [...textLegends(answering), rateText, ...releaseTexts(answering)],
       },
+      planSection(result),
       ...chartSections(featured, clusters),
       ...others.map(
         (cluster): ResultSection => ({
@@ -162,6 +169,23 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
       },
     ],
   };
+}
+
+/** Says beside the answer which load it holds for, and whether that is all of the user's plan. */
+function planSummary(result: ReadModesResult, cluster: ClusterResult | undefined): readonly string[] {
+  if (result.plan === undefined || cluster === undefined) return [];
+  const { length } = result.plan.differences;
+  const differences = length === 0 ? "" : ` The report names ${plural(length, "difference")} from the plan.`;
+  return [`Load: ${loadText(cluster, result)}.${differences}`];
+}
+
+/** What was taken from the user's plan, and what was not. Empty without a plan. */
+function planSection({ plan, load }: ReadModesResult): ResultSection {
+  if (plan === undefined) return { blocks: [] };
+  const differences = differenceTexts(plan);
+  const rest = "The benchmark chooses the durations, and adds its own warm-up, partitions and tests of throughput.";
+  const same = differences.length === 0 ? " Nothing else was left out or changed." : "";
+  return { title: "Differences from the plan", blocks: [`${planLoadText(plan, load)} ${rest}${same}`, ...differences] };
 }
 
 /** The table of a target's largest cluster, if a smaller one gave the answer. Only it has all partitions. */
@@ -245,19 +269,27 @@ function markLegend(tables: readonly TextBlock[]): Text | null {
 /** What the tables of these clusters need explained in every medium. */
 function commonLegends(answering: readonly ClusterResult[]): readonly (Text | null)[] {
   const majority: Text | null = answering.some(hasMajorityRow) ? { text: MAJORITY_LEGEND, style: "soft" } : null;
-  return [majority, markLegend(answering.flatMap(answerTables))];
+  const lacksMedian = answering.some((cluster) => lacksPercentile(cluster, "p50"));
+  return [
+    majority,
+    answering.length > 0 ? { text: OLD_VALUES_LEGEND, style: "soft" } : null,
+    lacksMedian ? { text: MEDIAN_LEGEND, style: "soft" } : null,
+    markLegend(answering.flatMap(answerTables)),
+  ];
 }
 
 function pageLegends(answering: readonly ClusterResult[]): readonly (Text | null)[] {
-  return [...commonLegends(answering), { text: ANSWER_LEGEND, style: "soft" }, { text: STATE_LEGEND, style: "soft" }];
+  return [{ text: ANSWER_LEGEND, style: "soft" }, ...commonLegends(answering), { text: STATE_LEGEND, style: "soft" }];
 }
 
 function textLegends(answering: readonly ClusterResult[]): readonly (Text | null)[] {
-  return [...commonLegends(answering), answering.some(lacksTail) ? { text: TAIL_LEGEND, style: "soft" } : null];
+  const lacksTail = answering.some((cluster) => lacksPercentile(cluster, "p99"));
+  return [...commonLegends(answering), lacksTail ? { text: TAIL_LEGEND, style: "soft" } : null];
 }
 
-function loadLine(cluster: ClusterResult, result: ReadModesResult): Text {
-  return { text: `Load: ${loadText(cluster, result)}.`, style: "soft" };
+/** Null with a user's plan, whose load is in the head. */
+function loadLine(cluster: ClusterResult, result: ReadModesResult): Text | null {
+  return result.plan === undefined ? { text: `Load: ${loadText(cluster, result)}.`, style: "soft" } : null;
 }
 
 /** `isMarkExplained` is set if the legend of the mark is already above the table. */
@@ -268,7 +300,8 @@ function throughputBlocks(
 ): readonly (Block | null)[] {
   if (figures.length === 0) return [];
   const table = throughputTable(figures, clusters);
-  return [table, { text: THROUGHPUT_LEGEND, style: "soft" }, isMarkExplained ? null : markLegend([table])];
+  const legend = clusters.some(hasLists) ? `${GETS_LEGEND} ${THROUGHPUT_LEGEND}` : THROUGHPUT_LEGEND;
+  return [table, { text: legend, style: "soft" }, isMarkExplained ? null : markLegend([table])];
 }
 
 function textSections(cluster: ClusterResult, result: ReadModesResult, summary: Summary): readonly ResultSection[] {
@@ -324,10 +357,13 @@ function conditionsText(cluster: ClusterResult, result: ReadModesResult): string
   return `${subjectText(cluster)}; ${loadText(cluster, result)}`;
 }
 
-function loadText(cluster: ClusterResult, { load }: ReadModesResult): string {
+function loadText(cluster: ClusterResult, { load, plan }: ReadModesResult): string {
   const { path, partitions } = cluster;
   const proxies = path === "direct" && partitions.length > 0 ? "proxies only for partitions" : PATH_TEXTS[path];
-  const requests = `${formatCount(load.ratePerSecond)} requests/s, ${load.writePercent} % puts, ${load.deadlineMs / 1000} s timeout`;
+  const watchers = plural(load.watchersPerMember * cluster.members, "watcher");
+  const mix =
+    plan === undefined ? `${load.writePercent} % puts` : `${mixText(load.mix, load.keysPerList)}, ${watchers}`;
+  const requests = `${formatCount(load.ratePerSecond)} requests/s, ${mix}, ${load.deadlineMs / 1000} s timeout`;
   return `${requests}; ${proxies}`;
 }
 
@@ -335,7 +371,7 @@ function chartSections(featured: readonly Featured[], clusters: readonly Cluster
   return [
     chartSection(
       "Latency and load",
-      "Each read mode is offered at 10 to 90 % of its highest throughput. A point is missing if it has too few samples, or if so many requests timed out that its percentile is unknown.",
+      "Gets in each read mode are offered at 10 to 90 % of their highest throughput. A point is missing if it has too few samples, or if so many requests timed out that its percentile is unknown.",
       featured.flatMap(({ largest }) => [rateChart(largest), warning(limitText(largest.limits.rates))]),
     ),
     chartSection(

@@ -3,10 +3,11 @@ import type { Operations } from "../../history/operations.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { usedAllCores, wasLimitedByHost, wasSaturated } from "../../metrics/limits.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
+import type { ReadMode } from "../../model/operations.ts";
 import type { IntervalSummary, PhaseComparison, Samples } from "../../model/samples.ts";
 import { DISTURBED_SHARE, type Figure, type Marks } from "./disturbance.ts";
 import type { Service } from "./observations.ts";
-import { type Cluster, READ_MODES, type ReadMode, type Role, rolesOf, type Scenario } from "./options.ts";
+import { type Cluster, READ_MODES, type Role, rolesOf, type Scenario } from "./options.ts";
 import { mainPartition, type Place, type Places, sidesOf } from "./places.ts";
 import { capacityPhase, READER_FACTORS, type SweepStep } from "./plan.ts";
 

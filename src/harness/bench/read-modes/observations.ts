@@ -1,22 +1,26 @@
 /**
- * Puts reads and watches on one scale. A read is an attempt to learn the current data, and so is each acknowledged put
- * for each member's watcher. Both have a latency, may fail, and leave the client with data of some age.
+ * Puts reads and watches on one scale. A read is an attempt to learn the current data, and so is each acknowledged
+ * write for each member's first watcher. Both have a latency, may fail, and leave the client with data of some age.
  */
 import { Histogram } from "../../../base/histogram.ts";
 import { partitionPoint } from "../../../base/partition-point.ts";
 import { Acknowledgements } from "../../checks/acknowledgements.ts";
 import { rowsWhere } from "../../checks/rows.ts";
+import type { Operations } from "../../history/operations.ts";
 import type { RunHistory } from "../../history/run-history.ts";
 import { markIndicative } from "../../metrics/indicative.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { Latencies } from "../../metrics/latencies.ts";
 import { latencyStartNs } from "../../metrics/latency-start.ts";
 import { summaryOf } from "../../metrics/percentiles.ts";
+import { CANCELLED_REASON } from "../../model/history.ts";
 import { DISTURBED_SHARE, type Disturbances, FIGURES, type Figure, type Marks } from "./disturbance.ts";
 import type { AccessMode } from "./options.ts";
 
 export interface Observation {
   readonly mode: AccessMode;
+  /** Set for a read of a range of keys. */
+  readonly isList?: boolean;
   readonly member: string;
   /** When the latency of the read or the put began, and how much later it was sent. */
   readonly atNs: number;
@@ -29,8 +33,8 @@ export interface Observation {
   readonly endNs: number;
   /** Whether a read missed an acknowledged write to its own key. Null for a failed read, and for a watch. */
   readonly isOutdated: boolean | null;
-  /** Set if it only shows when a pause began or ended, and counts for no other figure. */
-  readonly isOnlyForPause?: true;
+  /** Set if it only shows when a pause began or ended, or only an age, and counts for no other figure. */
+  readonly onlyFor?: "pause" | "age";
 }
 
 /** What the clients of some members got from one access mode. A value is null if it has too few samples. */
@@ -63,7 +67,7 @@ const COSTS: Readonly<Record<Figure, (measured: Measured) => number | null>> = {
 /** A figure is disturbed if its cost is lower by this share without the attempts that met a disturbance. */
 const RAISED_SHARE = 0.1;
 
-/** The observations from `fromNs` on. Each member must have one watcher of all keys. */
+/** The observations from `fromNs` on. Each member's first watcher must be owed every event. */
 export function observationsOf(history: RunHistory, fromNs: number, deadlineNs: number): readonly Observation[] {
   const { operations, watchEvents, header } = history;
   const { members } = operations.texts;
@@ -72,9 +76,10 @@ export function observationsOf(history: RunHistory, fromNs: number, deadlineNs: 
   const { rises } = acknowledgements;
   const ageOf = (revision: number, nowNs: number): number =>
     Math.max(0, nowNs - (rises.atNs[partitionPoint(rises.revisions, (risen) => risen <= revision)] ?? nowNs));
+  const measured = rowsWhere(watchEvents.length, (row) => watchEvents.watcher.get(row) < header.members.length);
   const watchers = header.members.map((member) => ({
     member,
-    events: rowsWhere(watchEvents.length, (row) => members.text(watchEvents.member.get(row)) === member),
+    events: measured.filter((row) => members.text(watchEvents.member.get(row)) === member),
   }));
   // A put that is not acknowledged owes no event. But it shows that clients were writing, so the silence of its
   // member's watcher is a pause, which any event ends. The other members may be on another side of a partition.
@@ -84,10 +89,13 @@ export function observationsOf(history: RunHistory, fromNs: number, deadlineNs: 
     const next = events[partitionPoint(events, (event) => watchEvents.atNs.get(event) < atNs)];
     const endNs = next === undefined ? operations.endNs.get(row) : watchEvents.atNs.get(next);
     const latencyNs = next === undefined ? null : endNs - atNs;
-    const unmeasured = { lagNs: 0, ageNs: null, isOutdated: null, isOnlyForPause: true } as const;
+    const unmeasured = { lagNs: 0, ageNs: null, isOutdated: null, onlyFor: "pause" } as const;
     return { mode: "watch", member, atNs, latencyNs, endNs, ...unmeasured };
   };
-  const rows = rowsWhere(operations.length, (row) => operations.intendedNs.get(row) >= fromNs);
+  const rows = rowsWhere(
+    operations.length,
+    (row) => operations.intendedNs.get(row) >= fromNs && isMeasured(operations, row),
+  );
   return [...rows].flatMap((row): Observation | Observation[] => {
     const startNs = operations.startNs.get(row);
     const atNs = latencyStartNs(operations, row);
@@ -97,6 +105,7 @@ export function observationsOf(history: RunHistory, fromNs: number, deadlineNs: 
     if (operations.isGet(row))
       return {
         mode: operations.isSerializable(row) ? "serializable" : "linearizable",
+        isList: operations.form(row) === "range",
         member: members.text(operations.member.get(row)),
         atNs,
         lagNs,
@@ -106,7 +115,7 @@ export function observationsOf(history: RunHistory, fromNs: number, deadlineNs: 
         isOutdated: isOk ? acknowledgements.valueAgeNs(row) > 0 : null,
       };
     if (!isOk) return silenceAfter(row, atNs);
-    return watchers.map(({ member, events }) => {
+    return watchers.flatMap(({ member, events }): Observation | Observation[] => {
       const delivery = events[partitionPoint(events, (event) => watchEvents.revision.get(event) < revision)];
       const waitNs = delivery === undefined ? Number.POSITIVE_INFINITY : watchEvents.atNs.get(delivery) - atNs;
       const lastBefore = events[partitionPoint(events, (event) => watchEvents.atNs.get(event) <= startNs) - 1];
@@ -115,9 +124,24 @@ export function observationsOf(history: RunHistory, fromNs: number, deadlineNs: 
       const ageNs = Math.max(ageOf(seen, startNs), waitNs <= deadlineNs ? ageOf(revision - 1, atNs + waitNs) : 0);
       const latencyNs = waitNs <= deadlineNs ? waitNs : null;
       const endNs = atNs + (latencyNs ?? deadlineNs);
-      return { mode: "watch", member, atNs, lagNs, latencyNs, ageNs, endNs, isOutdated: null };
+      const attempt = { mode: "watch", member, atNs, lagNs, latencyNs, ageNs, endNs, isOutdated: null } as const;
+      if (latencyNs !== null || delivery === undefined) return attempt;
+      // An event that misses the timeout still shows an age, which no later write may sample if writes are rare.
+      const lateNs = atNs + waitNs;
+      return [attempt, { ...attempt, atNs: lateNs, endNs: lateNs, ageNs: ageOf(revision - 1, lateNs), onlyFor: "age" }];
     });
   });
+}
+
+/**
+ * Whether the operation is a get, a list, or a write that may have changed a key. The others are only load: a request
+ * that its client cancelled, a get on a new connection, a failed comparison, and a delete that found no key.
+ */
+function isMeasured(operations: Operations, row: number): boolean {
+  const isOk = operations.isOk(row);
+  if (!isOk && operations.reason(row) === CANCELLED_REASON) return false;
+  if (operations.isGet(row)) return !operations.isConditional(row) && operations.form(row) !== "connect";
+  return !isOk || operations.changesStore(row);
 }
 
 /**
@@ -130,8 +154,9 @@ export function serviceOf(
   endNs: number,
   disturbances: Disturbances,
 ): Service {
-  const waits = waitsOf(attempts, countedUntilNs, endNs);
-  const observations = attempts.filter(({ isOnlyForPause }) => !isOnlyForPause);
+  const waiting = attempts.filter(({ onlyFor }) => onlyFor !== "age");
+  const waits = waitsOf(waiting, countedUntilNs, endNs);
+  const observations = attempts.filter(({ onlyFor }) => onlyFor !== "pause");
   const all = measure(observations, countedUntilNs, waits);
   const calm = observations.filter((one) => !disturbances.all.touches(one.atNs, one.endNs));
   const calmWaits = waits.filter((wait) => wait !== null && !disturbances.all.overlaps(wait));
@@ -169,7 +194,7 @@ function measure(
   countedUntilNs: number,
   waits: readonly (Span | null)[],
 ): Measured {
-  const counted = observations.filter(({ atNs }) => atNs <= countedUntilNs);
+  const counted = observations.filter(({ atNs, onlyFor }) => atNs <= countedUntilNs && onlyFor === undefined);
   const latencies = new Latencies();
   const lags = new Histogram();
   for (const { latencyNs, lagNs } of counted) {

@@ -2,6 +2,7 @@
 import { plural } from "../../model/format.ts";
 import { memberNames } from "../../model/plan.ts";
 import { rttMsBetween, type Topology, topologyText } from "../../model/topology.ts";
+import type { PlanUse } from "./plan-use.ts";
 import type { Workload } from "./workload.ts";
 
 /** Every combination of target, cluster size and delay is measured. */
@@ -25,6 +26,8 @@ export interface BenchmarkConfig {
   readonly budgetMs?: number | undefined;
   /** What happens if a probe finds the workload's rate too high for this host. Default: there is no probe. */
   readonly probe?: "lower" | "warn" | undefined;
+  /** Absent without a user's plan. */
+  readonly plan?: PlanUse | undefined;
 }
 
 /** What identifies a cluster in the results. */
@@ -44,7 +47,6 @@ export interface ClusterSetup extends Pick<BenchmarkConfig, "workload" | "pace" 
 }
 
 export const READ_MODES = ["serializable", "linearizable"] as const;
-export type ReadMode = (typeof READ_MODES)[number];
 
 /** The ways in which a client can learn a value, in the order of the page. */
 export const ACCESS_MODES = ["linearizable", "serializable", "watch"] as const;

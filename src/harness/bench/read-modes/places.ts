@@ -2,16 +2,19 @@
 import type { RunHistory } from "../../history/run-history.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { faultSpans } from "../../model/fault-spans.ts";
+import type { ReadMode } from "../../model/operations.ts";
 import type { Samples } from "../../model/samples.ts";
 import { HEALING_NS } from "../../model/sides.ts";
-import { membersAt } from "../../model/topology.ts";
+import { membersAt, siteOf } from "../../model/topology.ts";
 import { type Disturbances, disturbancesOf, type Figure } from "./disturbance.ts";
 import { greatest, type Observation, observationsOf, type Service, serviceOf } from "./observations.ts";
 import { ACCESS_MODES, type AccessMode, type ClusterSetup, ownTopology } from "./options.ts";
 import { AFTER_PARTITION_MS, BEFORE_PARTITION_MS, partitionMs, STEADY_PHASE } from "./plan.ts";
 
-/** Some members, and what their clients got from each access mode. */
+/** Some members, and what their clients got from each access mode. The two read modes are those of gets. */
 export interface Place extends Readonly<Record<AccessMode, Service>> {
+  /** Absent if the load has no lists. */
+  readonly lists?: Readonly<Record<ReadMode, Service>>;
   readonly name: string;
   /** Whether the leader was here when the interval began. */
   readonly hasLeader: boolean;
@@ -20,6 +23,8 @@ export interface Place extends Readonly<Record<AccessMode, Service>> {
 
 export interface Partition {
   readonly durationNs: number;
+  /** The site that led when the partition began. Absent without the plan's sites, or if no leader was known. */
+  readonly leaderSite?: string;
   readonly isolated: Place;
   readonly others: Place;
   /** The greatest age over time on the smaller side, from the start of the partition. Null while reads fail. */
@@ -47,6 +52,8 @@ export function placesOf(setup: ClusterSetup, history: RunHistory, samples: Samp
   const { events, header } = history;
   const steady = steadyInterval(events);
   if (steady === null) return { byRole: [], bySite: [], partitions: [] };
+  const topology = ownTopology(setup);
+  const hasLists = "range" in setup.workload.mix;
   const deadlineNs = setup.workload.deadlineMs * 1e6;
   const observations = observationsOf(history, steady.fromNs, deadlineNs);
   const disturbances = disturbancesOf(samples, steady.fromNs);
@@ -60,16 +67,22 @@ export function placesOf(setup: ClusterSetup, history: RunHistory, samples: Samp
     const fromNs = interval.fromNs + (hasQuorum ? 0 : CUTTING_NS);
     const election = events.findLast(({ kind, atNs }) => kind === "leader" && atNs > fromNs && atNs < interval.toNs);
     const electedNs = hasQuorum && interval !== steady ? election?.atNs : undefined;
-    const services = servicesIn(through(members), { ...interval, fromNs }, disturbances, electedNs);
-    if (hasQuorum) return { name, hasLeader, hasQuorum, ...services };
-    const { linearizable, serializable, watch } = services;
+    const service = (mode: AccessMode, isList = false): Service => {
+      const own = through(members).filter((one) => one.mode === mode && (one.isList ?? false) === isList);
+      const measured = serviceIn(own, { ...interval, fromNs }, disturbances, electedNs);
+      return hasQuorum || mode === "serializable" ? measured : withoutQuorum(measured);
+    };
+    const reads = (isList: boolean): Record<ReadMode, Service> => ({
+      linearizable: service("linearizable", isList),
+      serializable: service("serializable", isList),
+    });
     return {
       name,
       hasLeader,
       hasQuorum,
-      linearizable: withoutQuorum(linearizable),
-      serializable,
-      watch: withoutQuorum(watch),
+      ...reads(false),
+      watch: service("watch"),
+      ...(hasLists && { lists: reads(true) }),
     };
   };
   const healthy = (name: string, members: readonly string[]): Place[] =>
@@ -85,17 +98,23 @@ export function placesOf(setup: ClusterSetup, history: RunHistory, samples: Samp
     const isolated = placeOf(name.replace(/^cut-/, ""), members, interval);
     const others = placeOf("others", except(members), interval);
     const ages = agesAround(through(isolated.hasQuorum ? except(members) : members), fromNs, toNs);
-    return [{ durationNs: toNs - fromNs, isolated, others, ages }];
+    const leader = leaderAt(events, fromNs);
+    const site = topology && leader !== undefined && { leaderSite: siteOf(topology, leader) };
+    return [{ durationNs: toNs - fromNs, ...site, isolated, others, ages }];
   });
   const leaders = header.members.filter(
     (member, _, all) => all.length === 1 || member === leaderAt(events, steady.fromNs),
   );
-  const topology = ownTopology(setup);
   return {
     byRole: [...healthy("leader", leaders), ...healthy("follower", except(leaders))],
     bySite: topology?.sites.flatMap((site) => healthy(site, membersAt(site, header.members, topology))) ?? [],
     partitions,
   };
+}
+
+/** The places with their lists in place of their gets. Empty if the load has no lists. */
+export function ofLists(places: readonly Place[]): readonly Place[] {
+  return places.flatMap((place) => (place.lists === undefined ? [] : { ...place, ...place.lists }));
 }
 
 /** The first partition that left the leader without a quorum, or else the first of all. */
@@ -119,24 +138,20 @@ function leaderAt(events: readonly RunEvent[], ns: number): string | undefined {
 }
 
 /** Latencies count from `electedNs` on. With the election in them, they would depend on the partition's length. */
-function servicesIn(
+function serviceIn(
   observations: readonly Observation[],
-  interval: Interval,
+  { fromNs, toNs, countedUntilNs }: Interval,
   disturbances: Disturbances,
   electedNs?: number,
-): Record<AccessMode, Service> {
-  const { fromNs, toNs, countedUntilNs } = interval;
-  const service = (mode: AccessMode): Service => {
-    const attempts = [...waitingAt(observations, mode, fromNs), ...within(observations, mode, fromNs, toNs)];
-    const whole = serviceOf(attempts, countedUntilNs, toNs, disturbances);
-    if (electedNs === undefined) return whole;
-    const elected = serviceOf(within(observations, mode, electedNs, toNs), toNs, toNs, disturbances);
-    const { p50Ns, p99Ns, indicative } = elected;
-    const isLatency = (figure: Figure): boolean => figure === "p50" || figure === "p99";
-    const disturbed = [...elected.disturbed.filter(isLatency), ...whole.disturbed.filter((one) => !isLatency(one))];
-    return { ...whole, p50Ns, p99Ns, indicative, disturbed };
-  };
-  return { linearizable: service("linearizable"), serializable: service("serializable"), watch: service("watch") };
+): Service {
+  const attempts = [...waitingAt(observations, fromNs), ...within(observations, fromNs, toNs)];
+  const whole = serviceOf(attempts, countedUntilNs, toNs, disturbances);
+  if (electedNs === undefined) return whole;
+  const elected = serviceOf(within(observations, electedNs, toNs), toNs, toNs, disturbances);
+  const { p50Ns, p99Ns, indicative } = elected;
+  const isLatency = (figure: Figure): boolean => figure === "p50" || figure === "p99";
+  const disturbed = [...elected.disturbed.filter(isLatency), ...whole.disturbed.filter((one) => !isLatency(one))];
+  return { ...whole, p50Ns, p99Ns, indicative, disturbed };
 }
 
 /** Linearizable reads and watches need a quorum, so their failures without one are not the host's doing. */
@@ -144,14 +159,14 @@ function withoutQuorum(service: Service): Service {
   return { ...service, disturbed: service.disturbed.filter((figure) => figure !== "answered") };
 }
 
-function within(all: readonly Observation[], wanted: AccessMode, fromNs: number, toNs: number): readonly Observation[] {
-  return all.filter(({ mode, atNs }) => mode === wanted && atNs >= fromNs && atNs < toNs);
+function within(all: readonly Observation[], fromNs: number, toNs: number): readonly Observation[] {
+  return all.filter(({ atNs }) => atNs >= fromNs && atNs < toNs);
 }
 
 /** The attempts that were in flight at `fromNs`. If they hang, the pause begins then, and not with the next one. */
-function waitingAt(all: readonly Observation[], wanted: AccessMode, fromNs: number): readonly Observation[] {
-  return within(all, wanted, -Infinity, fromNs).flatMap((one): Observation | [] =>
-    one.endNs > fromNs ? { ...one, atNs: fromNs, isOnlyForPause: true } : [],
+function waitingAt(all: readonly Observation[], fromNs: number): readonly Observation[] {
+  return within(all, -Infinity, fromNs).flatMap((one): Observation | [] =>
+    one.endNs > fromNs ? { ...one, atNs: fromNs, onlyFor: "pause" } : [],
   );
 }
 
@@ -160,12 +175,12 @@ function agesAround(observations: readonly Observation[], fromNs: number, toNs: 
   const bucketNs = (toNs + AFTER_PARTITION_MS * 1e6 - firstNs) / AGE_BUCKETS;
   // A read is placed at its response. Otherwise one that waited for the heal would seem served during the partition.
   const placed = observations
-    .filter(({ isOnlyForPause }) => !isOnlyForPause)
+    .filter(({ onlyFor }) => onlyFor !== "pause")
     .map((seen) => (seen.mode === "watch" ? seen : { ...seen, atNs: seen.atNs + (seen.latencyNs ?? 0) }));
   const endsNs = Array.from({ length: AGE_BUCKETS }, (_, i) => Math.round(firstNs + (i + 1) * bucketNs));
   return ACCESS_MODES.flatMap((mode) =>
     endsNs.flatMap((endNs) => {
-      const agesNs = within(placed, mode, endNs - bucketNs, endNs).map(({ ageNs }) => ageNs);
+      const agesNs = within(placed, endNs - bucketNs, endNs).flatMap((one) => (one.mode === mode ? [one.ageNs] : []));
       return agesNs.length === 0 ? [] : { atNs: endNs - fromNs, mode, ageNs: greatest(agesNs) };
     }),
   );

@@ -1,16 +1,10 @@
 /** Generates the plans for one cluster of the read-modes benchmark, and estimates their duration. */
 import { SLICES_MIN } from "../../model/alternation.ts";
+import { type ReadMode, readClasses, SERIALIZABLE_CLASSES } from "../../model/operations.ts";
 import { memberNames, RATE_MAX } from "../../model/plan.ts";
 import { siteOf } from "../../model/topology.ts";
-import {
-  type ClusterSetup,
-  commonRole,
-  ownTopology,
-  READ_MODES,
-  type ReadMode,
-  type Role,
-  rolesOf,
-} from "./options.ts";
+import { percentOf, WRITE_CLASSES } from "./mix.ts";
+import { type ClusterSetup, commonRole, ownTopology, READ_MODES, type Role, rolesOf } from "./options.ts";
 import { type WrittenPlan, withPreloadWithin } from "./workload.ts";
 
 export const STEADY_PHASE = "steady";
@@ -102,8 +96,7 @@ export interface ProbeStep {
 
 /** The plan that offers the load of the steady phase at several rates. It has proxies if the partitions have. */
 export function probePlanOf(setup: ClusterSetup, steps: readonly ProbeStep[]): WrittenPlan {
-  const mix = mixOf(setup);
-  const phases = steps.map(({ phase, ratePerSecond, ms }) => ({ name: phase, ms, open: { ratePerSecond }, mix }));
+  const phases = steps.map(({ phase, ratePerSecond, ms }) => ({ name: phase, ms, ...loadOf(setup, ratePerSecond) }));
   return {
     ...planWith({ ...setup, workload: withPreloadWithin(setup.workload, PROBE_PRELOAD_MAX_MS) }, phases),
     name: "rate-probe",
@@ -137,8 +130,10 @@ function planWith(setup: ClusterSetup, phases: readonly TimedPhase[]): WrittenPl
   const { target, members, delayMs, sites } = setup.cluster;
   const { topology, ...settings } = setup.workload.settings;
   const uniform = { sites: memberNames(members).map((_, i) => `site${i + 1}`), rtt: `${2 * delayMs}ms` };
-  const closed = { concurrency: readersOf(setup, "linearizable") };
-  const warmUp = { name: "warm-up", ms: WARM_UP_MS, closed, mix: mixOf(setup), measured: false };
+  const closed = {
+    concurrency: Math.max(members, Math.round(readersOf(setup, "linearizable") / valuesPerRequest(setup))),
+  };
+  const warmUp = { name: "warm-up", ms: WARM_UP_MS, closed, mix: setup.workload.mix, measured: false };
   return {
     name: "read-modes",
     description: "Linearizable reads, serializable reads and watches, through each member.",
@@ -153,7 +148,8 @@ function planWith(setup: ClusterSetup, phases: readonly TimedPhase[]): WrittenPl
 
 function healthyPhases(setup: ClusterSetup): readonly TimedPhase[] {
   const { cluster, workload, pace, timedPerSecond = workload.ratePerSecond } = setup;
-  const readsPerSecond = (timedPerSecond * (1 - workload.writePercent / 100)) / READ_MODES.length / cluster.members;
+  const rarestPercent = Math.min(...SERIALIZABLE_CLASSES.flatMap((name) => workload.mix[name] ?? []));
+  const readsPerSecond = (timedPerSecond * rarestPercent) / 100 / cluster.members;
   const steadyMs = Math.min(STEADY_MS.max, Math.max(STEADY_MS.min, (1000 * STEADY_READS) / readsPerSecond));
   return [
     ...rolesOf(cluster).flatMap((role) => capacityPhases(setup, role)),
@@ -166,8 +162,16 @@ function partitionPhases(setup: ClusterSetup): readonly TimedPhase[] {
   return partitionsOf(setup).map(({ name }) => ({ name: `without ${name}`, ms, ...loadOf(setup) }));
 }
 
-function loadOf(setup: ClusterSetup): WrittenPlan {
-  return { open: { ratePerSecond: setup.workload.ratePerSecond }, mix: mixOf(setup) };
+function loadOf({ workload }: ClusterSetup, ratePerSecond = workload.ratePerSecond): WrittenPlan {
+  return { open: { ratePerSecond, arrivals: workload.arrivals }, mix: workload.mix };
+}
+
+/** How many values a request moves on average. As many lists or watched writes in flight as gets would time out. */
+function valuesPerRequest({ workload, cluster }: ClusterSetup): number {
+  const { mix, keysPerList, watchersPerMember } = workload;
+  const listed = percentOf(mix, readClasses("range")) * (keysPerList - 1);
+  const delivered = percentOf(mix, WRITE_CLASSES) * watchersPerMember * cluster.members;
+  return 1 + (listed + delivered) / 100;
 }
 
 function capacityPhases(setup: ClusterSetup, role: Role): readonly TimedPhase[] {
@@ -195,18 +199,18 @@ function networkMs(setup: ClusterSetup, mode: ReadMode): number {
   return isLocal ? 0 : 2 * setup.cluster.delayMs;
 }
 
-function mixOf({ workload: { writePercent } }: ClusterSetup): WrittenPlan {
-  return { "get-serializable": 100 - writePercent, "get-linearizable": 100 - writePercent, put: 2 * writePercent };
-}
-
-/** The roles or sites that are isolated in turn. With fewer than three members, no side would keep a quorum. */
+/**
+ * The roles or sites that are isolated in turn. The leader's site comes last, because the leadership does not return
+ * to it. With fewer than three members, no side would keep a quorum.
+ */
 function partitionsOf(setup: ClusterSetup): readonly { readonly name: string; readonly isolate: unknown }[] {
   const { members } = setup.cluster;
   if (members < 3) return [];
   const topology = ownTopology(setup);
   const sites = new Set(topology && memberNames(members).map((member) => siteOf(topology, member)));
+  const inOrder = [...sites].sort((a, b) => Number(a === topology?.leader) - Number(b === topology?.leader));
   // Of two sites, isolating either cuts the same links.
-  const isolated = sites.size === 2 ? [...sites].slice(0, 1) : [...sites];
+  const isolated = sites.size === 2 ? inOrder.slice(1) : inOrder;
   if (sites.size > 1) return isolated.map((site) => ({ name: site, isolate: { site } }));
   return (setup.isDetailed ? ["leader", "follower"] : ["leader"]).map((role) => ({ name: role, isolate: role }));
 }

@@ -22,9 +22,11 @@ import type { Progress } from "../../run/hooks.ts";
 import type { RunResult } from "../../run/options.ts";
 import { evidenceOfRun, type RunEnd, Series, type SeriesContext } from "../../run/series/series.ts";
 import { type ModeMetrics, metricsOfRun, type RatePoint, ratePointsOf } from "./metrics.ts";
+import { percentOf, WRITE_CLASSES } from "./mix.ts";
 import { type BenchmarkConfig, type Cluster, type ClusterSetup, clusterText, commonRole, setupsOf } from "./options.ts";
 import { type Places, placesOf } from "./places.ts";
 import { partitionPlanOf, planOf, STEADY_PHASE, sweepPlanOf, sweepSteps } from "./plan.ts";
+import type { PlanUse } from "./plan-use.ts";
 import { settleRate } from "./settle-rate.ts";
 import { totalMs } from "./time.ts";
 import type { Workload, WrittenPlan } from "./workload.ts";
@@ -66,11 +68,18 @@ export type PlanRunner = (
   purpose: "probe" | "measurement",
 ) => Promise<RecordedRun>;
 
+interface Load extends Pick<Workload, "ratePerSecond" | "deadlineMs" | "mix" | "keysPerList" | "watchersPerMember"> {
+  /** The writes of `mix`, rounded to a whole percentage. */
+  readonly writePercent: number;
+}
+
 export interface ReadModesResult {
   readonly outcome: Outcome;
   readonly figures: readonly ModeMetrics[];
   readonly clusters: readonly ClusterResult[];
-  readonly load: Pick<Workload, "ratePerSecond" | "writePercent" | "deadlineMs">;
+  readonly load: Load;
+  /** Absent without a user's plan. */
+  readonly plan?: PlanUse;
   readonly runs: readonly RunOutcome[];
   readonly interrupted: boolean;
   readonly machine: RunResult["samples"]["environment"] | null;
@@ -169,10 +178,17 @@ export async function measureReadModes(
   const subjects = setups.map(({ cluster }) => clusterText(cluster));
   const outcome = decideOutcome(subjects, evidence);
   const indicativeOnly = figures.some(({ indicative }) => indicative.length > 0) ? MARK_LEGEND : null;
-  const { ratePerSecond, writePercent, deadlineMs } = config.workload;
-  const load = { ratePerSecond, writePercent, deadlineMs };
   const interrupted = series.isInterrupted;
-  return { outcome, figures, clusters, load, runs, interrupted, machine, indicativeOnly, ...note };
+  return { outcome, figures, clusters, ...loadOf(config), runs, interrupted, machine, indicativeOnly, ...note };
+}
+
+function loadOf({ workload, plan }: BenchmarkConfig): Pick<ReadModesResult, "load" | "plan"> {
+  const { ratePerSecond, deadlineMs, mix, keysPerList, watchersPerMember } = workload;
+  const writePercent = Math.round(percentOf(mix, WRITE_CLASSES));
+  return {
+    load: { ratePerSecond, writePercent, deadlineMs, mix, keysPerList, watchersPerMember },
+    ...(plan && { plan }),
+  };
 }
 
 function endingOf({ samples, verdict, reportPath }: RunResult): Omit<RunOutcome, keyof Cluster | "subject"> {

@@ -33,7 +33,7 @@ function throughput({ mostPerSecond, driverWasLimit }: ModeMetrics): string {
   return mostPerSecond === null ? NO_VALUE : `${driverWasLimit ? "≥ " : ""}${formatCount(Math.round(mostPerSecond))}`;
 }
 
-/** The measured round trips of the row's cluster, such as " (measured 1.41 ms before the load)". Empty if it has none. */
+/** The round trips of the row's cluster, such as " (measured 1.41 ms before the load)". Empty if it has none. */
 function measuredText(row: ModeMetrics, clusters: readonly ClusterResult[]): string {
   const trips = clusters.find((cluster) => clusterText(cluster) === clusterText(row))?.roundTrips ?? [];
   const values = trips.flatMap(({ requestedMs, measuredMs }) => {

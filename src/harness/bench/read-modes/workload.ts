@@ -1,13 +1,14 @@
 /** What the read-modes benchmark takes from a user's plan, and what it uses without one. */
-import { preloadMs } from "../../model/data-set.ts";
-import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
+import { keysPerRange, preloadMs } from "../../model/data-set.ts";
 import { isIdle, type KeySpace, type Phase, type Plan, type ProxyChoice, type Runtime } from "../../model/plan.ts";
-import type { Topology } from "../../model/topology.ts";
+import { siteOf, type Topology } from "../../model/topology.ts";
 import { effectiveSettings } from "../../plan/effective-settings.ts";
 import { planText } from "../../plan/plan.ts";
 import { resolvedKeys } from "../../plan/preload.ts";
+import { WATCHERS_MAX } from "../../plan/schema.ts";
 import { readPlanText } from "../../plan/text.ts";
 import type { Registry } from "../../registry.ts";
+import { type Mix, splitMix, withFloors } from "./mix.ts";
 
 /** A plan, or a part of one, in plan-file syntax. */
 export type WrittenPlan = Readonly<Record<string, unknown>>;
@@ -20,8 +21,12 @@ export interface Workload {
   readonly ratePerSecond: number;
   /** Whether the rate is that of the user's plan, which the benchmark must not change. */
   readonly isPlanRate: boolean;
-  /** The share of puts among them. The two read modes share the rest equally. */
-  readonly writePercent: number;
+  /** Default: a Poisson process. */
+  readonly arrivals?: "even" | "poisson" | undefined;
+  readonly mix: Mix;
+  readonly keysPerList: number;
+  /** The watchers that are only load. Each member also has one on which watches are measured. */
+  readonly watchersPerMember: number;
   readonly deadlineMs: number;
   readonly electionTimeoutMs: number;
   /** The estimated time that each run takes to create its keys. */
@@ -37,7 +42,9 @@ export const DEFAULT_WORKLOAD: Workload = {
   },
   ratePerSecond: 1200,
   isPlanRate: false,
-  writePercent: 16,
+  mix: splitMix({ "get-linearizable": 84, put: 16 }),
+  keysPerList: keysPerRange(KEYS),
+  watchersPerMember: 0,
   deadlineMs: 2000,
   electionTimeoutMs: 1000,
   preloadMs: preloadMs(KEYS),
@@ -47,9 +54,8 @@ export function defaultWorkloadIn(runtime: Runtime | undefined, proxy?: ProxyCho
   return { ...DEFAULT_WORKLOAD, settings: { ...DEFAULT_WORKLOAD.settings, runtime, proxy } };
 }
 
-/** Without writes no data ages, and without reads there is nothing to compare. */
-const WRITE_PERCENT = { min: 5, max: 80 } as const;
-const CLUSTER_KEYS = [
+/** The settings that the benchmark's runs take from the plan as they are. */
+const KEPT_KEYS = [
   "runtime",
   "proxy",
   "resources",
@@ -59,50 +65,55 @@ const CLUSTER_KEYS = [
   "clientTls",
   "logLevel",
   "failOnLog",
-  "topology",
+  "seed",
 ];
 
-/** The plan's cluster, keys and connections, with the rate and the writes of its longest measured open-loop phase. */
+/** The plan's cluster, keys, clients and watchers, with the load of `loadPhaseOf`. */
 export function workloadOf(plan: Plan, registry: Registry): Workload {
   const written = readPlanText(planText(plan, registry), plan.name).value as WrittenPlan;
-  const { connectionsPerMember, deadlineMs, users, tokens, workers } = plan.clients;
-  const [load] = plan.phases.toSorted((a, b) => b.durationMs - a.durationMs).flatMap(loadOf);
+  const phase = loadPhaseOf(plan);
+  const loop = phase?.loop.kind === "open" ? phase.loop : undefined;
   const keys = resolvedKeys({ ...plan.keys, preload: plan.keys.preload ?? "auto" }, plan);
+  const { plainWatcher = false, watchersPerMember: planned } = plan.clients;
+  const watchersPerMember = Math.min(Math.max(0, planned - Number(plainWatcher)), WATCHERS_MAX - 1);
+  // A leader that an election chooses could not be isolated last, and would change the result from run to run.
+  const leader = plan.topology && (plan.topology.leader ?? siteOf(plan.topology, "n1"));
   return {
-    ...DEFAULT_WORKLOAD,
-    ...load,
-    isPlanRate: load !== undefined,
     settings: {
-      ...Object.fromEntries(CLUSTER_KEYS.map((key) => [key, written[key]])),
+      ...Object.fromEntries(KEPT_KEYS.map((key) => [key, written[key]])),
+      topology: plan.topology && { ...(written["topology"] as WrittenPlan), leader },
       keys,
-      clients: { connectionsPerMember, deadline: `${deadlineMs}ms`, users, tokens, workers },
+      clients: { ...(written["clients"] as WrittenPlan), watchersPerMember: watchersPerMember + 1, plainWatcher: true },
     },
-    topology: plan.topology,
-    deadlineMs,
+    topology: plan.topology && { ...plan.topology, leader },
+    ratePerSecond: loop === undefined ? DEFAULT_WORKLOAD.ratePerSecond : meanRateOf(loop),
+    isPlanRate: loop !== undefined,
+    arrivals: loop?.arrivals,
+    mix: phase === undefined ? DEFAULT_WORKLOAD.mix : withFloors(splitMix(phase.mix)).mix,
+    keysPerList: keysPerRange(keys),
+    watchersPerMember,
+    deadlineMs: plan.clients.deadlineMs,
     electionTimeoutMs: effectiveSettings(plan).electionTimeoutMs,
     preloadMs: preloadMs(keys),
   };
+}
+
+/** The longest phase that sends requests. A measured one goes first, and then an open loop, which has a rate. */
+export function loadPhaseOf({ phases }: Plan): Phase | undefined {
+  const rankOf = ({ measured, loop }: Phase): number => 2 * Number(measured) + Number(loop.kind === "open");
+  const sending = phases.filter((phase) => !isIdle(phase));
+  return sending.toSorted((a, b) => rankOf(b) - rankOf(a) || b.durationMs - a.durationMs)[0];
+}
+
+function meanRateOf({ ratePerSecond, to }: Extract<Phase["loop"], { kind: "open" }>): number {
+  return to === undefined ? ratePerSecond : Math.ceil((ratePerSecond + to) / 2);
 }
 
 /** The same workload with fewer keys, if creating all of them would take more than `maxMs`. */
 export function withPreloadWithin(workload: Workload, maxMs: number): Workload {
   if (workload.preloadMs <= maxMs) return workload;
   const all = workload.settings["keys"] as KeySpace;
-  // The benchmark reads no ranges, and their length may exceed the smaller count.
-  const keys = { ...all, perRange: undefined, count: Math.ceil((all.count * maxMs) / workload.preloadMs) };
+  const count = Math.ceil((all.count * maxMs) / workload.preloadMs);
+  const keys = { ...all, count, perRange: Math.min(count, workload.keysPerList) };
   return { ...workload, settings: { ...workload.settings, keys }, preloadMs: preloadMs(keys) };
-}
-
-function loadOf({ loop, mix, measured }: Phase): Pick<Workload, "ratePerSecond" | "writePercent">[] {
-  if (!measured || loop.kind !== "open" || isIdle({ mix })) return [];
-  const weightOf = (classes: typeof OPERATION_CLASSES): number =>
-    classes.reduce((sum, name) => sum + (mix[name] ?? 0), 0);
-  const writes = OPERATION_CLASSES.filter((name) => OPERATIONS[name].request !== "get");
-  const percent = Math.round((100 * weightOf(writes)) / weightOf(OPERATION_CLASSES));
-  return [
-    {
-      ratePerSecond: Math.ceil((loop.ratePerSecond + (loop.to ?? loop.ratePerSecond)) / 2),
-      writePercent: Math.min(WRITE_PERCENT.max, Math.max(WRITE_PERCENT.min, percent)),
-    },
-  ];
 }

@@ -56,7 +56,7 @@ test("a stalled host passes without an answer, and the figures of that time are 
   assert.match(document.next[0].text, /^Run again while nothing else/);
   assert.deepEqual(tables[0].slice(3), [
     "a follower | linearizable | ~80.0 ms | – | 100 % served | current | –",
-    "a follower | serializable | ~1.00 ms | – | 100 % served | up to ~10 ms behind | ~100 %",
+    "a follower | serializable | ~1.00 ms | – | 100 % served | up to ~10 ms behind | ~138 of 138",
     "a follower | watch | ~30.0 ms | – | 100 % delivered | up to ~20 ms behind | –",
   ]);
   assert.doesNotMatch(tables.slice(1).join(), /~/);
@@ -125,9 +125,15 @@ test("a scheduling delay leaves no answer once it marks the median of linearizab
 });
 
 test("a read that lags returns an old value only if its own key has changed", async () => {
-  assert.match((await benchmarkOn({})).document.proof[0], /up to 100 % of serializable reads returned an old value/);
+  assert.match(
+    (await benchmarkOn({})).document.proof[0],
+    /69 of 69 serializable reads hit a key that was just written/,
+  );
   const { document } = await benchmarkOn({ readKey: "unwritten" });
-  assert.match(document.proof[0], /none of 207 serializable reads returned an old value, because few.* up to 10 ms/);
+  assert.match(
+    document.proof[0],
+    /up to 10 ms.* None of 207 serializable reads returned an old value, because none happened/,
+  );
 });
 
 test("the conclusions quote the worst row for each figure, and no other if that one is disturbed", async () => {
@@ -136,10 +142,13 @@ test("the conclusions quote the worst row for each figure, and no other if that 
   Object.assign(serializable, { staleNs: 30 * MS, outdated: 0.02, successes: 100 });
   Object.assign(cluster.byRole[1].serializable, { outdated: 0.01 });
   Object.assign(cluster.partitions[1].others.linearizable, { pauseNs: 1900 * MS });
-  assert.match(conclude(cluster).findings[0], /a follower.* 80\.0 ms.* 2\.00 % .*2 of 100 through the leader.* 30 ms/);
-  assert.match(conclude(cluster).advice, /up to 1\.9 s here/);
+  assert.match(conclude(cluster).findings[0], /a follower.* 80\.0 ms.* 30 ms.* Through the leader, 2 of 100 /);
+  assert.match(conclude(cluster).advice, /when a partition begins \(up to 1\.9 s here/);
   Object.assign(serializable, { disturbed: ["stale", "outdated"] });
-  assert.match(conclude(cluster).findings[0], /if linearizable\.\D*measuring how often\D*measuring how far\D*$/);
+  assert.match(
+    conclude(cluster).findings[0],
+    /if linearizable\.\D*measuring how far\D*measuring how often\D* watch event/,
+  );
 });
 
 test("serializable reads are not recommended if they are hardly faster, or were not measured", async () => {

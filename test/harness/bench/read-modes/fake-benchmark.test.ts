@@ -86,13 +86,16 @@ slowTest("the exit code is the most severe one, and a run without a result is ne
 });
 
 test("the answer gives the model's latency, availability and age, whatever the length of the partition", async () => {
-  for (const pace of [1, 3]) {
+  for (const [pace, reads] of [
+    [1, 138],
+    [3, 412],
+  ]) {
     const [cluster] = (await measured({ pace })).clusters;
     assert.ok(cluster);
     const [healthy, leaderCut, followerCut] = answerTables(cluster).map(linesOf);
     assert.deepEqual(healthy?.slice(3), [
       "a follower | linearizable | 80.0 ms | – | 100 % served | current | –",
-      "a follower | serializable | 1.00 ms | – | 100 % served | up to 10 ms behind | 100 %",
+      `a follower | serializable | 1.00 ms | – | 100 % served | up to 10 ms behind | ${reads} of ${reads}`,
       "a follower | watch | 30.0 ms | – | 100 % delivered | up to 20 ms behind | –",
     ]);
     assert.deepEqual(leaderCut?.slice(0, 4), [
@@ -142,14 +145,17 @@ test("a user's plan gives the sites, settings and load, and an isolated site may
     topology: { sites: ["east", "west"], rtt: "70ms" },
     flags: { "election-timeout": 2000 },
     keys: { count: 99 },
-    phases: [{ name: "day", open: { ratePerSecond: 300 }, duration: "1m", mix: { range: 3, update: 1 } }],
+    phases: [{ name: "day", open: { ratePerSecond: 300 }, duration: "1m", mix: { "get-linearizable": 3, update: 1 } }],
   });
   const workload = workloadOf(plan, BUILT_IN);
   const [uniform, own] = setupsOf({ ...CONFIG, workload }).map((setup) => parsed(planOf(setup)));
-  assert.deepEqual([own?.topology, own?.flags, own?.keys.count], [plan.topology, plan.flags, 99]);
+  assert.deepEqual(
+    [own?.topology, own?.flags, own?.keys.count],
+    [{ ...plan.topology, leader: "east" }, plan.flags, 99],
+  );
   assert.equal(uniform?.topology?.rttMs, 40);
   const { clusters, load } = await measured({ workload });
-  assert.deepEqual(load, { ratePerSecond: 300, writePercent: 25, deadlineMs: 2000 });
+  assert.deepEqual([load.ratePerSecond, load.writePercent, load.deadlineMs], [300, 25, 2000]);
   assert.ok(clusters[1]);
   const [healthy, eastCut] = answerTables(clusters[1]).map((table) => linesOf(table).join("\n"));
   assert.match(healthy ?? "", /^east \(leader\) .*^west /ms);

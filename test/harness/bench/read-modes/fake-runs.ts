@@ -58,6 +58,7 @@ export function parsed(written: WrittenPlan): Plan {
 /**
  * n1 leads. Every 100 ms there is a put, which takes 10 ms and reaches the watchers after 30 ms, and 20 ms after its
  * start a read of each mode through each member: 1 ms if serializable, else 40 ms on n1 and 80 ms on the others.
+ * If the mix has lists, each get is followed by a list that takes 2 ms longer if serializable, and else 5 ms.
  * During an election, the puts through every member time out.
  */
 class ModelHistory {
@@ -70,12 +71,14 @@ class ModelHistory {
   #revision = 1;
   #nowMs = 0;
   #phase = "";
+  #hasLists = false;
 
   constructor(plan: Plan, throughput: (readers: number) => number, readKey: string) {
     this.#readKey = readKey;
     this.header = { members: memberNames(plan.members), initialRevision: 1 };
     for (const phase of plan.phases) {
       this.#phase = phase.name;
+      this.#hasLists = "range" in phase.mix;
       this.events.push({ kind: "phase-started", phase: phase.name, atNs: this.#nowMs * MS });
       if (phase.loop.kind === "open") this.#openLoop(plan, phase);
       else this.#read("n1", false, 1000 / throughput(phase.loop.concurrency));
@@ -135,9 +138,13 @@ class ModelHistory {
 
   #read(member: string, serializable: boolean, tookMs: number | null): void {
     const revision = serializable ? (this.#applied.get(member) ?? 1) : this.#revision;
-    const request = { kind: "get", key: this.#readKey, serializable } as const;
-    if (tookMs === null) this.#add(member, request, 2000, { kind: "failed", reason: "timeout" });
-    else this.#add(member, request, tookMs, { kind: "ok", response: { kind: "get", revision, kv: null } });
+    const add = (extraMs: number, form?: "range"): void => {
+      const request = { kind: "get", key: this.#readKey, serializable, form } as const;
+      if (tookMs === null) this.#add(member, request, 2000, { kind: "failed", reason: "timeout" });
+      else this.#add(member, request, tookMs + extraMs, { kind: "ok", response: { kind: "get", revision, kv: null } });
+    };
+    add(0);
+    if (this.#hasLists) add(serializable ? 2 : 5, "range");
   }
 
   #add(member: string, request: OperationRecord["request"], tookMs: number, outcome: OperationRecord["outcome"]): void {

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { terminalText } from "../../../../src/commands/shared/outcome-text.ts";
+import { answerTables } from "../../../../src/harness/bench/read-modes/answer.ts";
 import { readModesDocument } from "../../../../src/harness/bench/read-modes/document.ts";
 import type { ReadModesResult } from "../../../../src/harness/bench/read-modes/series.ts";
 import { withEvidence } from "../../../../src/harness/model/outcome.ts";
@@ -18,7 +19,7 @@ test("the page explains its pooled row, colours and runs, and shows the old valu
     "pools the clients of its leader",
     "A cell is red if",
     "“Current”",
-    "lags without bound<br>82.1 % returned an old value",
+    "lags without bound<br>23 of 28 reads hit a changed key and got an old value",
     "A run with “rising rates”",
     "The check converged",
   ])
@@ -43,4 +44,17 @@ test("the result gives no advice on its fixed faults, but says if availability w
   };
   assert.deepEqual([...headWith(8).waivers, ...headWith(8).notes], []);
   assert.match(headWith(0).waivers.join(), /^Availability was not checked/);
+});
+
+test("a member that is cut off never looks safe because no read hit a written key, or no write succeeded", async () => {
+  const result = await measured({}, [], { readKey: "unwritten" });
+  const page = await resultPage(documentOf(result));
+  assert.match(page, /lags without bound<br>none of 28 reads happened to hit a changed key/);
+  assert.doesNotMatch(page, /% returned an old value/);
+  assert.match(terminalText(documentOf(result), { verbose: false }), / 0 of 69\n.*not that the read is safe/s);
+  const { isolated } = result.clusters[0].partitions[0];
+  Object.assign(isolated.serializable, { staleNs: 0 });
+  assert.equal(answerTables(result.clusters[0])[1].rows[1].at(-1), "lags without bound");
+  Object.assign(isolated.watch, { answered: null });
+  assert.equal(answerTables(result.clusters[0])[1].rows[1].at(-1), "no write to miss");
 });

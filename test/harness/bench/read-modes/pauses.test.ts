@@ -17,7 +17,7 @@ const DEADLINE_MS = 2000;
 type Put = readonly [startMs: number, member: string, doneMs?: number, outcome?: "unknown"];
 
 /** The sides of a partition that isolates n1. Its watcher gets no event from then on. */
-function sidesWith(puts: readonly Put[], reads: readonly Put[] = []) {
+function sidesWith(puts: readonly Put[], reads: readonly Put[] = [], eventLagMs = 0) {
   const operations = new Operations();
   const watchEvents = new WatchEvents(operations.texts);
   const committed = puts.filter(([, , doneMs]) => doneMs !== undefined).sort((a, b) => a[2] - b[2]);
@@ -43,7 +43,8 @@ function sidesWith(puts: readonly Put[], reads: readonly Put[] = []) {
   for (const [i, [, , doneMs]] of committed.entries())
     for (const [watcher, member] of MEMBERS.entries()) {
       const event = { type: "event", watcher, member, kind: "put", key: "k", value: "v", version: 1 };
-      if (member !== "n1" || doneMs < CUT.fromMs) watchEvents.add({ ...event, revision: i + 2, atNs: doneMs * MS });
+      if (member !== "n1" || doneMs < CUT.fromMs)
+        watchEvents.add({ ...event, revision: i + 2, atNs: (doneMs + eventLagMs) * MS });
     }
   const events = [
     { atNs: 0, kind: "phase-started", phase: STEADY_PHASE },
@@ -92,4 +93,9 @@ test("puts that fail on the isolated member are no pause of the majority", () =>
     [startMs + 1500, "n2", startMs + 1510],
   ]);
   assert.equal(sidesWith(puts).others.watch.pauseNs, 10 * MS);
+});
+
+test("a watcher's lag is seen even if its event misses the timeout, and no other write follows meanwhile", () => {
+  const { others } = sidesWith([[2010, "n2", 2020]], [], 3000);
+  assert.deepEqual([others.watch.staleNs, others.watch.answered], [3000 * MS, 0]);
 });

@@ -44,7 +44,7 @@ test("each site is cut off in turn, but two sites are parted only once", () => {
     return parsed(planOf(setup)).faults.map(({ name }) => name);
   };
   assert.deepEqual(faultsOf("east", "west"), ["cut-east"]);
-  assert.deepEqual(faultsOf("east", "west", "north"), ["cut-east", "cut-west", "cut-north"]);
+  assert.deepEqual(faultsOf("east", "west", "north"), ["cut-west", "cut-north", "cut-east"]);
 });
 
 test("without a round trip, only the partitions have proxies, and their run counts towards the outcome", async () => {
