@@ -46,5 +46,6 @@ export {
   type RunResult,
   run,
 } from "./library/run.ts";
-export type { FaultHandle, TestClient, TestCluster, TestMember } from "./library/test-cluster.ts";
+export type { TestClient, TestCluster, TestMember } from "./library/test-cluster.ts";
 export type { EventTimes, TestResult } from "./library/test-events.ts";
+export type { FaultHandle } from "./library/test-faults.ts";

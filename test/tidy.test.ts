@@ -511,6 +511,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   "src/library": [
     "src/base",
     "src/env",
+    "src/env/node",
     "src/harness/cluster",
     "src/harness/history",
     "src/harness/stored",

@@ -46,6 +46,7 @@ import type {
   TopologyRequest,
   WithKeys,
 } from "./plan-types.ts";
+import { requireRealTimers } from "./real-timers.ts";
 import { CLIENT, type TestCluster, testCluster } from "./test-cluster.ts";
 
 export interface LaunchOptions<Topology = TopologyRequest, Faults = readonly FaultRequest<true>[]>
@@ -66,7 +67,7 @@ export interface LaunchOptions<Topology = TopologyRequest, Faults = readonly Fau
   readonly clients?: number | undefined;
   /**
    * Keeps `folder` as a run folder, with a report of the faults, the leaders, the members, the calls of the `clients`,
-   * and what the test records. Default: true with `thresholds`, and otherwise false.
+   * and what the test records. `stop` then goes by its verdict. Default: true with `thresholds`, and otherwise false.
    */
   readonly report?: boolean | undefined;
   /** Limits on the report's metrics, such as "client.run.call-outage < 5s". `stop` rejects unless all are met. */
@@ -96,13 +97,15 @@ const LAUNCH_FIELDS: z.ZodRawShape = {
 
 /**
  * Launches a cluster, and resolves when every member serves. The caller must `stop` it, or the members are killed when
- * the program ends. Rejects with `PlanError` for invalid options, and with `RunError` if it cannot be launched.
+ * the program ends. Rejects with `PlanError` for invalid options, and with `RunError` if it cannot be launched,
+ * as under fake timers.
  */
 export function launchCluster<const Topology, const Faults, Keys extends PropertyKey = never>(
   options?: WithKeys<Keys, LaunchOptions<CheckedTopology<Topology>, CheckedFaults<Faults, HasPlugins<Keys>>>>,
 ): Promise<TestCluster<HasPlugins<Keys>>>;
 export async function launchCluster(options: LaunchOptions = {}): Promise<TestCluster> {
   validateOptions("launchCluster", options, LAUNCH_FIELDS);
+  requireRealTimers("launchCluster");
   const { target, members, runtime, seed, flags, clientTls, topology, thresholds = [] } = options;
   const { report = thresholds.length > 0, clients = report ? 1 : 0, log = () => undefined } = options;
   if (thresholds.length > 0 && !report)
@@ -142,7 +145,7 @@ export async function launchCluster(options: LaunchOptions = {}): Promise<TestCl
     return "name" in fault && fault.name !== undefined ? planned : { ...planned, name: `${kind}-${injections}` };
   };
   const { electionTimeoutMs } = launchedSettings(launched.plan, registry);
-  return testCluster({ held, plan, clients, electionTimeoutMs });
+  return testCluster({ held, plan, clients, electionTimeoutMs, hasReport: report });
 }
 
 /** Throws `PlanError` for a key that would be ignored, and for a name that would hide another interval. */
@@ -150,7 +153,9 @@ function refuseUnusable(fault: object): void {
   const { name, ...keys } = Object(fault);
   const key = SCHEDULE_KEYS.find((one) => typeof keys[one] === "string");
   if (key !== undefined)
-    throw new PlanError(`inject: ${key}: a test's fault has no schedule; it begins now, and stays until it is healed`);
+    throw new PlanError(
+      `inject: ${key}: a test's fault has no schedule; it begins now, and lasts for its duration or until it is healed`,
+    );
   if ([HELD_PHASE, HEALTHY, OPEN_LOOP].includes(name))
     throw new PlanError(`inject: name: "${name}" is the name of another interval`);
 }

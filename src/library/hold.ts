@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { shellLine } from "../base/shell-word.ts";
 import { type LoggedFailure, loggedFailures, type RunEvent } from "../harness/model/events.ts";
+import type { EndedTest } from "../harness/model/tests.ts";
 import { withLateTestEvents } from "../harness/run/late-test-events.ts";
 import { withManagedCluster } from "../harness/run/managed-cluster.ts";
 import type { Session } from "../harness/run/observe/load.ts";
@@ -20,11 +21,13 @@ export interface HeldCluster {
   readonly released: AbortSignal;
   /** Adds an event to the run. After `stop`, it is dated no later than that, and the report is written again. */
   record(event: RunEvent): void;
+  /** Like `record`, for a test's result. `earlier` is one that has been recorded, and no longer holds. */
+  replaceTest(earlier: EndedTest | null, ended: EndedTest | null): void;
   /** May be called repeatedly. Its result has all events that were recorded before the call. */
   stop(): Promise<StoppedCluster>;
 }
 
-interface StoppedCluster {
+export interface StoppedCluster {
   readonly crashed: readonly string[];
   /** The failures that members have logged. Absent if `run` has them. */
   readonly logged?: readonly LoggedFailure[];
@@ -97,23 +100,36 @@ async function live(
 function held(session: HeldSession, released: AbortController, stopped: Promise<StoppedCluster>): HeldCluster {
   const { journal } = session;
   const late: RunEvent[] = [];
+  const tests = new Set<EndedTest>();
   let latest = stopped;
   let stopNs: number | null = null;
-  const addLateEvents = async (before: StoppedCluster): Promise<StoppedCluster> => {
-    const events = late.splice(0);
-    return { ...before, run: before.run && (await withLateTestEvents(before.run, events)) };
+  let isOutdated = false;
+  const untilStop = (ns: number): number => Math.min(ns, stopNs ?? ns);
+  const writeAgain = (): void => {
+    // Changes that arrive while the first one waits share its write.
+    if (isOutdated) return;
+    isOutdated = true;
+    latest = latest.then(async (before) => {
+      isOutdated = false;
+      const ended = [...tests].map((test) => ({ ...test, atNs: untilStop(test.atNs) }));
+      return { ...before, run: before.run && (await withLateTestEvents(before.run, late.splice(0), ended)) };
+    });
+    // The next `stop` rejects with the error.
+    latest.catch(() => undefined);
   };
   return {
     session,
     released: released.signal,
     record(event) {
       if (stopNs === null) return journal.record(event);
-      const end = "endNs" in event && { endNs: Math.min(event.endNs, stopNs) };
-      // Events that arrive while the first one waits share its write.
-      if (late.push({ ...event, atNs: Math.min(event.atNs, stopNs), ...end }) > 1) return;
-      latest = latest.then(addLateEvents);
-      // The next `stop` rejects with the error.
-      latest.catch(() => undefined);
+      late.push({ ...event, atNs: untilStop(event.atNs), ...("endNs" in event && { endNs: untilStop(event.endNs) }) });
+      writeAgain();
+    },
+    replaceTest(earlier, ended) {
+      if (earlier !== null) tests.delete(earlier);
+      if (ended !== null) tests.add(ended);
+      if (ended !== null && stopNs === null) journal.record(ended);
+      if (earlier !== null || stopNs !== null) writeAgain();
     },
     stop() {
       stopNs ??= journal.nowNs();

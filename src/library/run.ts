@@ -33,6 +33,7 @@ import {
 } from "./options.ts";
 import type { PlanInput } from "./plan-input.ts";
 import type { CheckedPlan, HasPlugins, WithKeys } from "./plan-types.ts";
+import { requireRealTimers } from "./real-timers.ts";
 import { guardSignals } from "./signals.ts";
 
 /** A plan file, a run folder, the name of a shipped plan, or an object with the keys of a plan file. */
@@ -160,6 +161,7 @@ export async function run(source: PlanSource | LoadedPlan, options: RunOptions =
   const isLoaded = typeof source === "object" && loadedPlans.has(source);
   // A loaded plan is final: overrides belong to `loadPlan`.
   validateOptions("run", options, isLoaded ? RUN_FIELDS : { ...PLAN_FIELDS, ...RUN_FIELDS });
+  requireRealTimers("run");
   const loaded = isLoaded ? (source as LoadedPlan) : await load(source as PlanSource, options);
   const { log = () => undefined, signal = new AbortController().signal } = options;
   const access = accessOf(loaded, options.access ?? {});

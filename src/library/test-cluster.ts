@@ -2,18 +2,17 @@
 
 import { assert } from "../base/assert.ts";
 import { instanceNames } from "../harness/apps/model/app.ts";
-import { COMPACT } from "../harness/faults/kinds/compact.ts";
-import { loggedText } from "../harness/model/exit-texts.ts";
 import { formatCount } from "../harness/model/format.ts";
-import { statusOf } from "../harness/model/outcome.ts";
-import type { PlannedFault } from "../harness/model/plan.ts";
 import { PlanError } from "../harness/plan/error.ts";
-import { RunError } from "../harness/run/error.ts";
-import type { HeldCluster } from "./hold.ts";
+import type { HeldCluster, StoppedCluster } from "./hold.ts";
 import { provenLeader } from "./leader.ts";
 import type { CheckedFault, CheckedMember } from "./plan-types.ts";
+import { realTimersWaiter, requireRealTimers } from "./real-timers.ts";
+import { memberFailureOf, rejectionOf } from "./rejection.ts";
 import { type RunResult, runResultOf } from "./run.ts";
-import { type EventTimes, endedTest, ownEvent, type TestResult } from "./test-events.ts";
+import { type EventTimes, ownEvent, type TestResult } from "./test-events.ts";
+import { type FaultHandle, type FaultPlanner, TestFaults } from "./test-faults.ts";
+import { TestResults } from "./test-results.ts";
 
 /** The way of one client of yours to the members. A fault names the second as `{ app: "client", member: "n2" }`. */
 export interface TestClient {
@@ -34,21 +33,10 @@ export interface TestMember {
   readonly endpoint: string;
 }
 
-/** A fault that is in effect. */
-export interface FaultHandle {
-  /** The name of its interval in metrics: the fault's `name`, or its kind and number, such as "partition-1". */
-  readonly name: string;
-  /** The affected members. */
-  readonly members: readonly string[];
-  readonly description: string;
-  /**
-   * Undoes the fault; rejects with `RunError` if that fails, or if a `compact` has compacted nothing. `unverified` says
-   * why the fault's effect could not be confirmed, and is null if it was.
-   */
-  heal(): Promise<{ readonly unverified: string | null }>;
-}
-
-/** A running cluster. `TestCluster<true>` was launched with `plugins`, so `inject` also takes their faults. */
+/**
+ * A running cluster. `TestCluster<true>` was launched with `plugins`, so `inject` also takes their faults. Under fake
+ * timers, each method that waits for the cluster rejects with `RunError`.
+ */
 export interface TestCluster<WithPlugins extends boolean = false> extends AsyncDisposable {
   /** The current members: n1, n2, … */
   readonly members: readonly TestMember[];
@@ -69,9 +57,9 @@ export interface TestCluster<WithPlugins extends boolean = false> extends AsyncD
    */
   leader(): Promise<string>;
   /**
-   * Injects any fault but `reconfigure`, `restore` and an upgrade by replacement. It stays until it is healed, so its
-   * `duration` (default: 10s) only paces its steps. Rejects with `PlanError` if it is invalid, or `RunError` if it
-   * fails.
+   * Injects any fault but `reconfigure`, `restore` and an upgrade by replacement. It heals after its `duration`.
+   * Without one, it stays until `heal` or `stop`, and spreads its steps over 10 s. Rejects with `PlanError` if it is
+   * invalid, or `RunError` if it fails.
    */
   inject<const Fault>(fault: CheckedFault<Fault, WithPlugins>): Promise<FaultHandle>;
   /** Cuts "leader", "follower" or a named member off from its peers. Its clients still reach it. */
@@ -81,17 +69,19 @@ export interface TestCluster<WithPlugins extends boolean = false> extends AsyncD
   /** Adds an event of the test to the report's timeline. Throws `PlanError` for an invalid text or time. */
   recordEvent(text: string, times?: EventTimes): void;
   /**
-   * Adds a test's result to the report, which is FAIL if the test has failed. Call it from the runner's hook, before or
-   * after `stop`. Tests that share the cluster each add their own.
+   * Adds a test's result to the report. If the test has failed, the report is FAIL, and its path is printed. Call it
+   * from the runner's hook, before or after `stop`. Tests that share the cluster each add their own.
    */
   recordTest(result: TestResult): Promise<void>;
   /**
-   * Heals all faults, stops the members, and removes `folder` or writes the report into it. Rejects with `RunError` if
-   * a member has crashed, if a `compact` has compacted nothing or, without `report`, if a member has logged a failure.
-   * Also rejects if a threshold is missed or undecided, unless the test has called `report`.
+   * Heals all faults, stops the members, and removes `folder` or writes the report into it. With a report, it rejects
+   * with `RunError` unless that is PASS, except for a failure from `recordTest`, and for a stall of the host that has
+   * left neither a threshold undecided nor a fault without effect. Without a report, it rejects if a member has crashed
+   * or logged a failure, and with any error of a timed fault or a `compact` that `heal` has not returned. Further calls
+   * do the same, but none rejects after `report`.
    */
   stop(): Promise<void>;
-  /** Calls `stop`, and resolves with the outcome. It is no pass if a fault is unverified. Needs the option `report`. */
+  /** Stops the cluster, and resolves with the outcome unless a member has crashed. Needs the option `report`. */
   report(): Promise<RunResult>;
 }
 
@@ -103,19 +93,17 @@ interface Launched {
   readonly held: HeldCluster;
   readonly clients: number;
   readonly electionTimeoutMs: number;
-  /** Validates and names a fault. Rejects with `PlanError`. */
-  plan(fault: object): Promise<PlannedFault>;
+  readonly hasReport: boolean;
+  readonly plan: FaultPlanner;
 }
 
-export function testCluster(launched: Launched): TestCluster {
-  const { held, clients, electionTimeoutMs } = launched;
+export function testCluster({ held, clients, electionTimeoutMs, hasReport, plan }: Launched): TestCluster {
   const { cluster, folder } = held.session;
-  const faults = new TestFaults(launched);
+  const faults = new TestFaults(held.session, plan);
+  const results = new TestResults(held, hasReport);
+  const ending = new Ending(held, faults, results);
   let events = 0;
-  let isResultRead = false;
-  let hasRejected = false;
-  let stopped: Promise<void> | undefined;
-  const self: TestCluster = {
+  return {
     get members() {
       return cluster.members.map(({ name, clientEndpoint }) => ({ name, endpoint: clientEndpoint }));
     },
@@ -126,11 +114,14 @@ export function testCluster(launched: Launched): TestCluster {
     ...tlsOf(cluster),
     proxyUrl: cluster.proxyUrl,
     folder,
-    leader: () => provenLeader(cluster, electionTimeoutMs, held.released),
-    inject: (fault) => faults.inject(fault as object),
-    partition: (member) => faults.inject({ partition: { isolate: member } }),
+    async leader() {
+      requireRealTimers("leader");
+      return await provenLeader(cluster, electionTimeoutMs, held.released);
+    },
+    inject: (fault) => faults.inject("inject", fault as object),
+    partition: (member) => faults.inject("partition", { partition: { isolate: member } }),
     async compact() {
-      await (await faults.inject({ compact: { keep: 0 } })).heal();
+      await (await faults.inject("compact", { compact: { keep: 0 } })).heal();
     },
     recordEvent(text, times = {}) {
       if (++events > EVENTS_MAX)
@@ -138,49 +129,74 @@ export function testCluster(launched: Launched): TestCluster {
       held.record(ownEvent(text, times, { runNs: held.session.journal.nowNs(), wallMs: Date.now() }));
     },
     async recordTest(result) {
-      recordTest(held, result, () => hasRejected);
+      results.record(result);
       if (held.released.aborted) await held.stop();
     },
-    async stop() {
-      stopped ??= stop(held, faults);
-      try {
-        await stopped;
-        const { run } = await held.stop();
-        if (run !== null && !isResultRead) refuseUnmetThresholds(runResultOf(run));
-      } catch (error) {
-        hasRejected = true;
-        throw error;
-      }
-    },
-    async report() {
-      isResultRead = true;
-      await self.stop();
-      const { run } = await held.stop();
-      if (run === null) throw new PlanError("report: launch the cluster with the option `report: true`");
-      return runResultOf(run);
-    },
-    [Symbol.asyncDispose]: () => self.stop(),
+    stop: () => ending.stop(),
+    report: () => ending.report(),
+    [Symbol.asyncDispose]: () => ending.stop(),
   };
-  return self;
 }
 
-/**
- * `node:test` counts a failed subtest or a later hook only after this hook, once it has aborted the test's signal. If
- * `stop` has rejected, that is the failure, and the report has its cause already.
- */
-function recordTest(
-  { record, session: { journal } }: HeldCluster,
-  result: TestResult,
-  hasRejected: () => boolean,
-): void {
-  const ended = endedTest(result, journal.nowNs());
-  record(ended);
-  if (ended.error !== undefined) return;
-  const recordLateFailure = (): void => {
-    const final = endedTest(result, journal.nowNs());
-    if (final.error !== undefined && !hasRejected()) record(final);
-  };
-  result.signal?.addEventListener("abort", () => setImmediate(recordLateFailure), { once: true });
+/** Stops a cluster once, however often and by whichever method its test asks for that. */
+class Ending {
+  readonly #held: HeldCluster;
+  readonly #faults: TestFaults;
+  readonly #results: TestResults;
+  readonly #realTimers = realTimersWaiter();
+  /** Resolves with the error that fails the test, or null. */
+  #rejection: Promise<unknown> | undefined;
+  #isResultRead = false;
+
+  constructor(held: HeldCluster, faults: TestFaults, results: TestResults) {
+    this.#held = held;
+    this.#faults = faults;
+    this.#results = results;
+  }
+
+  async stop(): Promise<void> {
+    const rejection = await this.#end("stop");
+    if (rejection === null || this.#isResultRead) return;
+    this.#results.noteRejection(rejection);
+    await this.#held.stop();
+    throw rejection;
+  }
+
+  async report(): Promise<RunResult> {
+    const ended = this.#end("report");
+    this.#isResultRead = true;
+    const rejection = await ended;
+    const { run, crashed } = await this.#held.stop();
+    if (rejection !== null && (run === null || crashed.length > 0)) throw rejection;
+    if (run === null) throw new PlanError("report: launch the cluster with the option `report: true`");
+    return runResultOf(run);
+  }
+
+  /** Throws `RunError` under fake timers. */
+  #end(caller: string): Promise<unknown> {
+    if (this.#rejection !== undefined) return this.#rejection;
+    try {
+      requireRealTimers(caller);
+    } catch (error) {
+      // `node:test` restores the timers only after the hooks, and running members would keep its process alive.
+      void this.#realTimers().then(() => this.#end(caller));
+      throw error;
+    }
+    this.#results.reread();
+    this.#rejection = this.#faults
+      .endWith(() => this.#held.stop())
+      .then(
+        (stopped) => this.#rejectionOf(stopped),
+        (error: unknown) => error,
+      );
+    return this.#rejection;
+  }
+
+  #rejectionOf(stopped: StoppedCluster): unknown {
+    const { run } = stopped;
+    if (run !== null) return rejectionOf(run, this.#faults.withoutEffect);
+    return memberFailureOf(stopped, this.#held.session.folder) ?? this.#faults.unreported[0] ?? null;
+  }
 }
 
 function tlsOf({ keys }: HeldCluster["session"]["cluster"]): Pick<TestCluster, "tls" | "tlsFiles"> {
@@ -196,67 +212,6 @@ function testClient(name: string, index: number, { session: { apps } }: HeldClus
     endpoints: [...apps.endpointsOf(name)],
     connectedTo: () => [...traffic.connectedMembers].sort(),
     watchingOn: () => [...traffic.watchedMembers].sort(),
-    partition: () => faults.inject({ partition: { app: CLIENT, isolate: `n${index + 1}` } }),
+    partition: () => faults.inject("partition", { partition: { app: CLIENT, isolate: `n${index + 1}` } }),
   };
-}
-
-/** The faults that a test has injected and not yet healed. */
-class TestFaults {
-  readonly #launched: Launched;
-  readonly #names = new Set<string>();
-  readonly #compactions = new Set<FaultHandle>();
-
-  constructor(launched: Launched) {
-    this.#launched = launched;
-  }
-
-  async inject(request: object): Promise<FaultHandle> {
-    const planned = await this.#launched.plan(request);
-    const { name } = planned;
-    if (this.#names.has(name)) throw new PlanError(`inject: name: the fault ${name} has not been healed yet`);
-    this.#names.add(name);
-    const release = (): boolean => this.#names.delete(name);
-    const injected = await this.#launched.held.session.inject(planned).catch((error: unknown) => {
-      release();
-      throw error;
-    });
-    let healing: ReturnType<typeof injected.heal> | undefined;
-    const handle: FaultHandle = {
-      name,
-      members: injected.members,
-      description: injected.description,
-      heal: async () => {
-        healing ??= injected.heal().finally(release);
-        const { healed, unverified } = await healing;
-        if (!healed) throw new RunError(`fault ${name} could not be healed`, "environment");
-        if (this.#compactions.delete(handle) && unverified !== null)
-          throw new RunError(`fault ${name}: ${unverified.reason}`, "environment");
-        return { unverified: unverified?.reason ?? null };
-      },
-    };
-    if (planned.fault.kind === COMPACT.name) this.#compactions.add(handle);
-    return handle;
-  }
-
-  /** Heals the compactions that the test has left, and so cannot know to have had no effect. */
-  endCompactions(): Promise<readonly PromiseSettledResult<unknown>[]> {
-    return Promise.allSettled([...this.#compactions].map((fault) => fault.heal()));
-  }
-}
-
-async function stop(held: HeldCluster, faults: TestFaults): Promise<void> {
-  const { folder } = held.session;
-  const healed = await faults.endCompactions();
-  const { crashed, logged: [logged] = [] } = await held.stop();
-  if (crashed.length > 0) throw new RunError(`${crashed.join(", ")} crashed; the logs are in ${folder}`, "gate");
-  if (logged !== undefined) throw new RunError(`${loggedText(logged)}; the logs are in ${folder}`, "gate");
-  for (const one of healed) if (one.status === "rejected") throw one.reason;
-}
-
-/** A test that never reads the result would otherwise pass, whatever its thresholds say. */
-function refuseUnmetThresholds({ verdict, report }: RunResult): void {
-  const unmet = verdict.outcome.reasons.filter(({ source }) => source?.type === "threshold");
-  if (unmet.length === 0) return;
-  const kind = unmet.some((reason) => statusOf(reason.kind) === "FAIL") ? "gate" : "inconclusive";
-  throw new RunError([...unmet.map(({ summary }) => summary), `The report is ${report}`].join("\n"), kind);
 }

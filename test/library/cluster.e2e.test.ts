@@ -134,3 +134,21 @@ test("one client can be cut off, a compaction is never silently empty, and the r
   assert.match(headline, /compact-2/);
   assert.match(readFileSync(report, "utf8"), /partition-1/);
 });
+
+test("a fault heals after its duration, and heal gives the result; under fake timers, no method waits", async (t) => {
+  const cluster = await launchCluster({ out: temporaryDirectory(t), members: 1 });
+  t.after(() => cluster.stop());
+  const client = new EtcdClient({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
+  t.after(() => client.close());
+  const timed = await cluster.inject({ pause: { member: "n1" }, duration: "200ms" });
+  await client.kv.put({ key: "k" });
+  assert.deepEqual(await timed.heal(), { unverified: null });
+
+  const long = await cluster.inject({ pause: { member: "n1" }, duration: "1h" });
+  t.mock.timers.enable();
+  const calls = [cluster.leader(), cluster.compact(), cluster.partition("n1"), long.heal()];
+  const rejected = Promise.all(calls.map((call) => assert.rejects(call, { name: "RunError", kind: "usage" })));
+  await rejected.finally(() => t.mock.timers.reset());
+  assert.deepEqual(await long.heal(), { unverified: null });
+  assert.equal(await cluster.leader(), "n1");
+});

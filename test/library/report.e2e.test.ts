@@ -1,10 +1,12 @@
 /** What a test learns from its cluster, and what the cluster's report learns from the test. */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { text } from "node:stream/consumers";
 import { test } from "node:test";
+import { fileURLToPath } from "node:url";
 import { Etcd, EtcdClient } from "../../src/client/node.ts";
 import { isRunning } from "../../src/harness/host/pid.ts";
 import { readRegistry } from "../../src/harness/host/pid-registry.ts";
@@ -13,7 +15,8 @@ import { check, launchCluster, loadPlan } from "../../src/index.ts";
 import { temporaryDirectory } from "../harness/cluster/support.ts";
 import { eventually } from "../support/etcd-server.ts";
 import { faultline } from "../support/faultline.ts";
-import { assertShows, patternOf, shows } from "../support/shown.ts";
+import { nightlyTest } from "../support/nightly.ts";
+import { assertShows, patternOf, reasonsOf, shows } from "../support/shown.ts";
 
 const pageOf = ({ folder }): string => readFileSync(join(folder, "report.html"), "utf8");
 const eventsOf = ({ folder }) =>
@@ -38,6 +41,7 @@ test("a failed test fails the report, which has its error and its events at thei
   await cluster.recordTest({ name: "first", error: null });
   await cluster.recordTest({ name: "second", error: new Error("\u001b[31mexpected <i>1</i>\u001b[0m\nbut got 2") });
 
+  await cluster.stop();
   const { status, headline, verdict, folder } = await cluster.report();
   assert.deepEqual([status, verdict.exitCode], ["FAIL", 1]);
   assert.equal(headline, testResultText({ test: "second", error: { message: "expected <i>1</i> but got 2" } }));
@@ -193,7 +197,7 @@ test("a threshold on a fault is not met while the time that it shared with anoth
   assertShows(verdict.thresholds[0].reason, "client.slow+more.call-errors");
 });
 
-/** Runs a failing test of `node:test` that has the guide's hook, and resolves with its cluster's verdict and page. */
+/** Runs a failing test of `node:test` that has the guide's hook, and resolves with its verdict, page and stderr. */
 async function underNodeTest(t, options, body: string) {
   const out = temporaryDirectory(t);
   const program = `import { test } from "node:test";
@@ -204,19 +208,96 @@ async function underNodeTest(t, options, body: string) {
       ${body}
     });`;
   const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
-  const child = spawn(process.execPath, ["--input-type=module", "-e", program], { env, stdio: "ignore" });
-  assert.deepEqual(await once(child, "exit"), [1, null]);
+  const child = spawn(process.execPath, ["--input-type=module", "-e", program], {
+    env,
+    stdio: ["ignore", "ignore", "pipe"],
+  });
+  const [output, exit] = await Promise.all([text(child.stderr), once(child, "exit")]);
+  assert.deepEqual(exit, [1, null]);
   const folder = join(out, readdirSync(out)[0]);
-  return { ...JSON.parse(readFileSync(join(folder, "verdict.json"), "utf8")), page: pageOf({ folder }) };
+  const verdict = JSON.parse(readFileSync(join(folder, "verdict.json"), "utf8"));
+  return { ...verdict, page: pageOf({ folder }), output, report: join(folder, "report.html") };
 }
 
 test("a subtest's failure, which node:test counts only after the hooks, fails the report", async (t) => {
-  const { page } = await underNodeTest(t, { report: true }, 'await t.test("inner", () => { throw new Error("x"); });');
+  const { page, output, report } = await underNodeTest(
+    t,
+    { report: true },
+    'await t.test("inner", () => { throw new Error("x"); });',
+  );
   assert.match(page, /<title>FAIL.*1 subtest failed/s);
-  assert.equal(shows(page, testResultText({ test: "outer" })), false);
+  assert.equal(shows(page, testResultText({ test: "outer", ending: "not-failed" })), false);
+  assertShows(output, report);
 });
 
 test("the rejection of stop for an undecided threshold is not taken for the test's own failure", async (t) => {
   const { outcome } = await underNodeTest(t, { thresholds: ["client.run.call-errors < 1%"] }, "");
   assert.equal(outcome.status, "INCONCLUSIVE");
+});
+
+test("a stop under fake timers fails its test, and still ends the cluster once the runner has restored them", async (t) => {
+  const { outcome } = await underNodeTest(t, { report: true }, "t.mock.timers.enable();");
+  assert.deepEqual(reasonsOf(outcome), ["test"]);
+});
+
+test("a fault on endpoints that the test does not use rejects each stop, until the test reads the report", async (t) => {
+  const cluster = await launch(t, { report: true });
+  await using etcd = new Etcd({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
+  await cluster.clients[0].partition();
+  await etcd.put("k", "v");
+  const error = await cluster[Symbol.asyncDispose]().then(assert.fail, (rejection) => rejection);
+  assert.deepEqual([error.name, error.kind], ["RunError", "inconclusive"]);
+  for (const part of ["partition-1", join(cluster.folder, "report.html")]) assertShows(error.message, part);
+  await cluster.recordTest({ name: "disposed of it", error });
+  await assert.rejects(cluster.stop(), error);
+  assert.equal((await cluster.report()).status, "INCONCLUSIVE");
+  await cluster.stop();
+});
+
+nightlyTest("a store that hangs for good rejects stop", async (t) => {
+  const cluster = await launch(t, { report: true });
+  process.kill(readRegistry(cluster.folder).processes.find(({ name }) => name === "n1").pid, "SIGSTOP");
+  await assert.rejects(cluster.stop(), { name: "RunError", message: /\bn1\b/ });
+});
+
+test("vitest's skips, expected failures and retries do not fail a shared cluster's report, but a later hook does", (t) => {
+  const folder = temporaryDirectory(t);
+  writeFileSync(
+    join(folder, "shared.test.mjs"),
+    `const index = ${JSON.stringify(fileURLToPath(new URL("../../src/index.js", import.meta.url)))};
+    const { launchCluster } = process.getBuiltinModule("module").createRequire(index)(index);
+    const cluster = await launchCluster({ members: 1, report: true });
+    afterAll(() => cluster.stop(), 120_000);
+    afterEach(({ task }) => cluster.recordTest(task));
+    let attempts = 0;
+    test("skips", (t) => t.skip());
+    test.fails("fails", () => expect(1).toBe(2));
+    test("retries", { retry: 1 }, () => expect(++attempts).toBe(2));
+    test("fails later", (t) => t.onTestFinished(() => expect(1).toBe(2)));
+    test("fakes", async () => {
+      vi.useFakeTimers();
+      await expect(cluster.leader().finally(vi.useRealTimers)).rejects.toMatchObject({ kind: "usage" });
+    });`,
+  );
+  const vitest = spawnSync(resolve("node_modules/.bin/vitest"), ["run", "--globals"], {
+    cwd: folder,
+    encoding: "utf8",
+  });
+  assert.equal(vitest.status, 1, vitest.stderr);
+  const run = join("reports", readdirSync(join(folder, "reports"))[0]);
+  const ended = eventsOf({ folder: join(folder, run) }).filter(({ kind }) => kind === "test-ended");
+  assert.deepEqual(
+    ended.map(({ test, ending, error }) => [test, error === undefined ? ending : "failed"]),
+    [
+      ["skips", "skipped"],
+      ["fails", "expected-failure"],
+      ["retries", undefined],
+      ["fails later", "failed"],
+      ["fakes", undefined],
+    ],
+  );
+  const { outcome } = JSON.parse(readFileSync(join(folder, run, "verdict.json"), "utf8"));
+  const failed = outcome.reasons.filter(({ kind }) => kind === "test").map(({ source }) => source.name);
+  assert.deepEqual(failed, ["fails later"]);
+  assertShows(vitest.stderr, join(run, "report.html"));
 });

@@ -39,6 +39,52 @@ test("only the absence of an error is a pass, and an object without that field i
     assert.throws(() => endedTest(result, 1), { name: "PlanError", message: /expected \{ name, error \}/ });
 });
 
+const wordOf = (result, rejection?) => {
+  const ended = endedTest(result, 1, rejection);
+  return ended && (ended.error?.message ?? ended.ending ?? "passed");
+};
+
+test("`passed` decides, and the context of node:test is never said to have passed", () => {
+  const error = new Error("x");
+  const context = { name: "t", diagnostic() {} };
+  assert.equal(wordOf({ name: "t", passed: true, error }), "expected-failure");
+  assert.equal(wordOf({ ...context, passed: true, error }), "expected-failure");
+  assert.equal(wordOf({ ...context, passed: true, error: null }), "not-failed");
+  assert.equal(wordOf({ ...context, passed: false, error }), "x");
+  assert.throws(() => wordOf({ ...context, passed: false }), { name: "PlanError", message: /a suite has no result/ });
+});
+
+test("vitest's task is read as vitest will count it", () => {
+  const [a, b] = [{ message: "a" }, { message: "b" }];
+  const retried = { attempts: [{ errors: [a] }] };
+  const cases = [
+    [{ state: "pass" }, false, "passed"],
+    [{ state: "pass", errors: [a], ...retried }, false, "passed"],
+    [{ state: "fail", errors: [a, b], ...retried }, false, "b"],
+    [{ state: "fail", errors: [a], ...retried, duration: 1 }, false, "a"],
+    [{ state: "skip" }, true, "skipped"],
+    [{ state: "fail", errors: [a], pending: true }, false, "skipped"],
+    [{ state: "fail", errors: [a] }, true, "expected-failure"],
+    [{ state: "pass" }, true, "it was expected to fail"],
+    [{ state: "pass", duration: 1 }, true, "expected-failure"],
+    [{ state: "fail", errors: [a], duration: 1 }, true, "a"],
+  ];
+  for (const [result, fails, word] of cases) {
+    const task = { type: "test", name: "t", fails, result };
+    assert.deepEqual([wordOf(task), wordOf({ task })], [word, word], JSON.stringify(task));
+  }
+  const task = { type: "test", name: "t", fails: true };
+  assert.equal(wordOf({ ...task, result: { state: "pass" } }, new Error("of stop")), "expected-failure");
+  assert.throws(() => wordOf({ ...task, result: { state: "run" } }), { name: "PlanError", message: /has not ended/ });
+});
+
+test("the rejection of stop is no failure of the test's own, however the runner has wrapped or copied it", () => {
+  const rejection = new Error("of stop");
+  for (const error of [rejection, [{ message: "of stop" }], new Error("a hook failed", { cause: rejection })])
+    assert.equal(wordOf({ name: "t", error }, rejection), null);
+  assert.equal(wordOf({ name: "t", error: new SuppressedError(rejection, new Error("own")) }, rejection), "own");
+});
+
 test("the stack has the user's frames, also if the runner has wrapped the error", () => {
   const frames = [
     "at check (/app/node_modules/chai/index.js:1:2)",

@@ -317,10 +317,12 @@ export type RunEvent = { readonly atNs: number } & (
     }
   /** Something that a test has recorded of its own, which lasted until `endNs` if that is set. Absent up to 0.9.0. */
   | { readonly kind: "test-event"; readonly text: string; readonly endNs?: number }
-  /** A test that used the cluster has ended. It has passed unless it has an `error`. Absent up to 0.9.0. */
+  /** A test that used the cluster has ended. It has failed if it has an `error`. Absent up to 0.9.0. */
   | {
       readonly kind: "test-ended";
       readonly test: string;
+      /** Why a test without an error may not have passed. `not-failed` is a pass or a skip. Absent up to 0.10.0. */
+      readonly ending?: "skipped" | "expected-failure" | "not-failed";
       readonly error?: { readonly message: string; readonly stack: readonly string[] };
     }
   /** faultline itself failed, so the run proves nothing. */

@@ -11,8 +11,10 @@ export const ONLY_ITS_TEST_REPEATS =
 
 const MESSAGE_MAX = 200;
 
-export function testResultText({ test, error }: EndedTest): string {
-  if (error === undefined) return `The test "${test}" passed`;
+const ENDINGS = { skipped: "was skipped", "expected-failure": "failed as expected", "not-failed": "did not fail" };
+
+export function testResultText({ test, error, ending }: EndedTest): string {
+  if (error === undefined) return `The test "${test}" ${ending === undefined ? "passed" : ENDINGS[ending]}`;
   // An assertion's first line often only announces the values that follow.
   return `The test "${test}" failed: ${clip(error.message.replace(/\s+/g, " "), MESSAGE_MAX)}`;
 }
@@ -37,6 +39,6 @@ export function passedTestsText({ notes }: Outcome): string {
   const [first, second] = tests;
   if (first === undefined)
     return "The cluster served afterwards. No requests were checked, so this result covers only the cluster";
-  const passed = second === undefined ? first.summary : `${formatCount(tests.length)} tests passed`;
+  const passed = second === undefined ? first.summary : `None of the ${formatCount(tests.length)} tests failed`;
   return `${passed}, and the cluster served afterwards`;
 }

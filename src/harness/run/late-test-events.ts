@@ -3,23 +3,29 @@
 import { dirname } from "node:path";
 import { amendVerdict } from "../checks/verdict.ts";
 import type { RunEvent } from "../model/events.ts";
-import { failedTests, testEvidence } from "../model/tests.ts";
+import type { Evidence } from "../model/outcome.ts";
+import { type EndedTest, testEvidence } from "../model/tests.ts";
 import { readEvents, writeEvents, writeVerdict } from "../stored/run-files.ts";
 import type { RunResult } from "./options.ts";
 import { toWriteError } from "./write-error.ts";
 
-/** Writes the run's events, verdict and report again. Rejects with what `toWriteError` returns. */
-export async function withLateTestEvents(run: RunResult, late: readonly RunEvent[]): Promise<RunResult> {
+/**
+ * Writes the run's events, verdict and report again. `tests` replaces all of its tests' results, because a retry or a
+ * failed subtest changes one. Rejects with what `toWriteError` returns.
+ */
+export async function withLateTestEvents(
+  run: RunResult,
+  late: readonly RunEvent[],
+  tests: readonly EndedTest[],
+): Promise<RunResult> {
   const folder = dirname(run.reportPath);
-  // `node:test` counts a failed subtest only after the hook has recorded a pass, which the failure therefore replaces.
-  const failed = new Set(failedTests(late).map(({ test }) => test));
-  const stands = (event: RunEvent): boolean =>
-    event.kind !== "test-ended" || event.error !== undefined || !failed.has(event.test);
   const { outcome } = run.verdict;
-  const notes = outcome.notes.filter(({ source }) => source?.type !== "test" || !failed.has(source.name));
-  const verdict = amendVerdict({ ...run.verdict, outcome: { ...outcome, notes } }, testEvidence(late.filter(stands)));
+  const isOfRun = ({ source }: Evidence): boolean => source?.type !== "test";
+  const ofRun = { ...outcome, reasons: outcome.reasons.filter(isOfRun), notes: outcome.notes.filter(isOfRun) };
+  const verdict = amendVerdict({ ...run.verdict, outcome: ofRun }, testEvidence(tests));
   try {
-    const events = [...readEvents(folder), ...late].filter(stands).sort((a, b) => a.atNs - b.atNs);
+    const stored = readEvents(folder).filter(({ kind }) => kind !== "test-ended");
+    const events = [...stored, ...late, ...tests].sort((a, b) => a.atNs - b.atNs);
     writeEvents(folder, events);
     writeVerdict(folder, verdict);
     const { writeRunReport } = await import("./report.ts");

@@ -47,7 +47,11 @@ export function clusterPlanText(settings: object, faults: readonly object[] = []
   // Only a plan with applications may have a phase without load.
   const load = "apps" in settings ? {} : { open: { ratePerSecond: 1 }, mix: { put: 1 } };
   const phase = { name: HELD_PHASE, duration: "24h", ...load };
-  const inPhase = faults.map((fault) => ({ duration: "10s", ...fault, phase: phase.name }));
+  const inPhase = faults.map(({ duration = "10s", ...fault }: { duration?: unknown }) => ({
+    ...fault,
+    duration,
+    phase: phase.name,
+  }));
   return JSON.stringify({ name: "up", ...settings, phases: [phase], faults: inPhase });
 }
 

@@ -143,12 +143,14 @@ function builds(): Texts {
 
 function tests(): Texts {
   const passed = testEvidence([{ kind: "test-ended", test: "first" }]);
+  const endings = ["skipped", "expected-failure", "not-failed"];
   const stretches = [["slow"], ["slow", "more"]].map((faults) => ({ name: faults.join("+"), faults }));
   const results = ["slow", "typo"].map((name) => ({ figure: `client.${name}.call-errors`, verdict: "met" }));
   return [
     ...inTestIntervals(results, { stretches }).map(({ reason }) => reason),
     ...testEvidence([{ kind: "test-ended", test: "second", error: { message: "expected 1\nbut got 2" } }]),
-    ...[[], passed].map((notes) => passedTestsText({ notes })),
+    ...testEvidence(endings.map((ending) => ({ kind: "test-ended", test: "third", ending }))),
+    ...[[], passed, [...passed, ...passed]].map((notes) => passedTestsText({ notes })),
     ONLY_ITS_TEST_REPEATS,
   ];
 }

@@ -7,6 +7,7 @@ import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFi
 import { join, resolve } from "node:path";
 import { test } from "node:test";
 import { isRunning } from "../../../src/harness/host/pid.ts";
+import { passedTestsText, testEvidence } from "../../../src/harness/model/tests.ts";
 import { readPage } from "../../docs/markdown.ts";
 import { eventually } from "../../support/etcd-server.ts";
 import { nightlyCases, nightlyTest } from "../../support/nightly.ts";
@@ -63,6 +64,14 @@ test("the first example passes", () => {
   assert.match(exec(0, "node --test --test-reporter=tap failover.test.ts"), /^# pass 1$/m);
 });
 
+test("the README's example passes, under the first lines of the guide's", () => {
+  const { blocks } = readPage("README.md", readFileSync("README.md", "utf8"));
+  const body = blocks.find(({ text }) => text.includes("launchCluster")).text;
+  const [head] = /^.*?async \(t\) => \{/s.exec(documented("failover.test.ts"));
+  writeFileSync(join(project, "readme.test.ts"), `${head}\n${body}\n});`);
+  assert.match(exec(0, "node --test --test-reporter=tap readme.test.ts"), /^# pass 1$/m);
+});
+
 nightlyTest("the example of a plan passes", () => {
   assert.match(exec(0, "node --test --test-reporter=tap plan.test.ts"), /^# pass 1$/m);
 });
@@ -82,7 +91,9 @@ for (const runner of ["vitest", "node:test"]) {
       const fixed = example(`fixed ${runner}`, runner, { isFixed: true });
       copyFileSync(join(fixed, "service.test.ts"), join(fixed, "copy.test.ts"));
       exec(0, runner === "vitest" ? `${command} --maxWorkers=2` : `${command} --test-concurrency=2`, fixed);
-      const passed = 'The test "the cache stays current in a failover" passed, and the cluster served afterwards';
+      const ending = runner === "vitest" ? undefined : "not-failed";
+      const test = "the cache stays current in a failover";
+      const passed = passedTestsText({ notes: testEvidence([{ kind: "test-ended", test, ending }]) });
       assert.deepEqual(
         verdictsIn(fixed).map(({ headline }) => headline),
         [passed, passed],

@@ -9,10 +9,6 @@ import { factTable, folded } from "../document/table.ts";
 import type { LaneSet, Mark } from "../plot/model.ts";
 import { bundled, nearestTo, omissionNote, SHOWN_MAX } from "./abridge.ts";
 
-const KEYS = [
-  { label: "test's event", colour: "var(--series-0)" },
-  { label: "test passed", colour: "var(--valid)" },
-];
 const [EVENT, PASSED] = [0, 1];
 const LABEL_MAX = 120;
 const ROWS_OPEN = 12;
@@ -21,13 +17,21 @@ export function testLanes(events: readonly RunEvent[]): LaneSet {
   const own = events
     .filter((event) => event.kind === "test-event")
     .map(({ atNs, endNs = atNs, text }) => ({ from: atNs, to: endNs, key: EVENT, label: clip(text, LABEL_MAX) }));
-  const passed = events
-    .filter((event) => event.kind === "test-ended")
-    .filter(({ error }) => error === undefined)
-    .map(({ atNs, test }) => ({ from: atNs, to: atNs, key: PASSED, label: clip(test, LABEL_MAX) }));
+  const unfailed = events.filter((event) => event.kind === "test-ended").filter(({ error }) => error === undefined);
+  const passed = unfailed.map(({ atNs, test }) => ({
+    from: atNs,
+    to: atNs,
+    key: PASSED,
+    label: clip(test, LABEL_MAX),
+  }));
   if (own.length + passed.length === 0) return { keys: [], lanes: [] };
   const rows = [bundled(own, "events"), bundled(passed, "tests")].filter(({ length }) => length > 0);
-  return { keys: KEYS, lanes: [{ label: "test", longLabels: "overflow", rows }] };
+  const ended = unfailed.every(({ ending }) => ending === undefined) ? "test passed" : "test did not fail";
+  const keys = [
+    { label: "test's event", colour: "var(--series-0)" },
+    { label: ended, colour: "var(--valid)" },
+  ];
+  return { keys, lanes: [{ label: "test", longLabels: "overflow", rows }] };
 }
 
 /** A failure crosses every chart, so that the reader sees what preceded it. */

@@ -235,6 +235,7 @@ export const EVENT: Format<StoredEvent> = format(
     event.extend({
       kind: z.literal("test-ended"),
       test: text,
+      ending: z.enum(["skipped", "expected-failure", "not-failed"]).optional(),
       error: z.object({ message: text, stack: texts }).optional(),
     }),
     event.extend({ kind: z.literal("harness-broke"), reason: text }),
