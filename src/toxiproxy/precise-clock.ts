@@ -3,7 +3,7 @@
  * late. `Atomics.wait` is precise but blocks its thread, so a worker does the waiting.
  */
 import { once } from "node:events";
-import { Worker } from "node:worker_threads";
+import { MessageChannel, Worker } from "node:worker_threads";
 import type { Clock, Timer } from "../env/clock.ts";
 import { nodeClock } from "../env/node/clock.ts";
 import type { Alarm } from "./alarm-worker.ts";
@@ -11,10 +11,10 @@ import type { Alarm } from "./alarm-worker.ts";
 /** A longer wait is split, so that the alarm's 64 bits cannot overflow. */
 const SLEEP_MAX_MS = 60_000;
 /**
- * Linux prolongs a sleep by this much (its default timer slack), so the alarm is set that much earlier. A wake-up that
- * comes too early fires no timer, and sets the alarm again.
+ * The two threads take a while to wake up, which depends on the host, so the alarm leads its timer by a time that the
+ * clock learns. With these steps, one wake-up in twenty comes too early. It fires no timer, and sets the alarm again.
  */
-const TIMER_SLACK_MS = 0.05;
+const LEAD = { maxMs: 0.25, afterLateMs: 0.001, afterEarlyMs: -0.019 } as const;
 
 interface Pending {
   readonly dueMs: number;
@@ -26,6 +26,8 @@ export class PreciseClock implements Clock {
   readonly #alarm: Alarm = new BigInt64Array(new SharedArrayBuffer(BigInt64Array.BYTES_PER_ELEMENT));
   /** Sorted by due time. A toxic has at most one timer on each link. */
   readonly #pending: Pending[] = [];
+  #leadMs = 0;
+  #isFiring = false;
   #worker: Worker | null = null;
   #started: Promise<void> | null = null;
 
@@ -41,7 +43,7 @@ export class PreciseClock implements Clock {
     const timer = { dueMs: this.monotonicMs() + delayMs, action };
     const index = this.#pending.findLastIndex(({ dueMs }) => dueMs <= timer.dueMs) + 1;
     this.#pending.splice(index, 0, timer);
-    if (index === 0) this.#setAlarm();
+    if (index === 0 && !this.#isFiring) this.#setAlarm(this.#leadMs);
     return { cancel: () => this.#cancel(timer) };
   }
 
@@ -59,9 +61,12 @@ export class PreciseClock implements Clock {
   }
 
   async #startWorker(): Promise<void> {
-    this.#worker = new Worker(new URL("./alarm-worker.js", import.meta.url), { workerData: this.#alarm, execArgv: [] });
+    // A message on a channel of its own costs less CPU than one that the `Worker` passes on.
+    const { port1, port2: port } = new MessageChannel();
+    const options = { workerData: { alarm: this.#alarm, port }, transferList: [port], execArgv: [] };
+    this.#worker = new Worker(new URL("./alarm-worker.js", import.meta.url), options);
     await once(this.#worker, "message");
-    this.#worker.on("message", () => this.#fireDueTimers());
+    port1.on("message", () => this.#wake());
   }
 
   /** The alarm stays set, because a wake-up without a due timer is harmless. */
@@ -70,18 +75,32 @@ export class PreciseClock implements Clock {
     if (index >= 0) this.#pending.splice(index, 1);
   }
 
+  #wake(): void {
+    const leftMs = (this.#pending[0]?.dueMs ?? Number.POSITIVE_INFINITY) - this.monotonicMs();
+    if (leftMs <= 0) {
+      this.#leadMs = Math.min(LEAD.maxMs, this.#leadMs + LEAD.afterLateMs);
+      this.#fireDueTimers();
+      this.#setAlarm(this.#leadMs);
+    } else if (leftMs <= this.#leadMs) {
+      this.#leadMs = Math.max(0, this.#leadMs + LEAD.afterEarlyMs);
+      // With a lead, the alarm would be overdue, and the threads would wake each other until the timer is due.
+      this.#setAlarm(0);
+    } else this.#setAlarm(this.#leadMs);
+  }
+
   #fireDueTimers(): void {
+    this.#isFiring = true;
     for (let next = this.#pending[0]; next !== undefined && next.dueMs <= this.monotonicMs(); next = this.#pending[0]) {
       this.#pending.shift();
       next.action();
     }
-    this.#setAlarm();
+    this.#isFiring = false;
   }
 
-  #setAlarm(): void {
+  #setAlarm(leadMs: number): void {
     const [next] = this.#pending;
     if (next === undefined) return;
-    const leftMs = Math.min(SLEEP_MAX_MS, next.dueMs - TIMER_SLACK_MS - this.monotonicMs());
+    const leftMs = Math.min(SLEEP_MAX_MS, next.dueMs - leadMs - this.monotonicMs());
     Atomics.store(this.#alarm, 0, process.hrtime.bigint() + BigInt(Math.ceil(leftMs * 1e6)));
     Atomics.notify(this.#alarm, 0);
   }

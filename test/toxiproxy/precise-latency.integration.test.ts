@@ -5,6 +5,7 @@ import { Prng } from "../../src/base/prng.ts";
 import { nodeClock } from "../../src/env/node/clock.ts";
 import { PreciseClock } from "../../src/toxiproxy/precise-clock.ts";
 import { LATENCY, PRECISE_LATENCY } from "../../src/toxiproxy/toxics/latency.ts";
+import { until } from "../support/addresses.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 import { dial, echo, startServer, startToxiproxy } from "./support.ts";
 
@@ -25,6 +26,35 @@ test("timers are never early, overtake a longer one, can be cancelled, and use n
     }
   };
   await Promise.all([sleepOften(), sleepOften(), sleepOften()]);
+});
+
+test("an alarm leads its timer, an early one is followed by a sleep, and no port outlasts the clock", async (t) => {
+  const ports = (): number => process.getActiveResourcesInfo().filter((name) => name === "MessagePort").length;
+  const portsBefore = ports();
+  const clock = new PreciseClock();
+  t.after(() => clock.close());
+  await clock.start();
+  const sleep = () => new Promise<void>((resolve) => clock.after(0.5, resolve));
+  // Late wake-ups teach the clock its lead.
+  for (let i = 0; i < 100; i++) await sleep();
+  const notify = t.mock.method(Atomics, "notify");
+  const startMs = clock.monotonicMs();
+  // Until the second alarm is set, the time stands just short of the timer's.
+  const timesMs = [startMs, startMs + 0.5 - 1e-6, startMs + 1];
+  t.mock.method(clock, "monotonicMs", () => timesMs[Math.min(2, notify.mock.callCount())]);
+  const alarmsNs: bigint[] = [];
+  const { store } = Atomics;
+  t.mock.method(process.hrtime, "bigint", () => 1_000_000_000n);
+  t.mock.method(Atomics, "store", (alarm, index, atNs) => {
+    alarmsNs.push(atNs - 1_000_000_000n);
+    return store(alarm, index, atNs);
+  });
+  await sleep();
+  assert.equal(alarmsNs.length, 2);
+  assert.ok(alarmsNs[0] < 500_000n, "the first alarm leads the timer");
+  assert.ok(alarmsNs[1] > 0n, "the second is not overdue");
+  await clock.close();
+  await until(() => ports() === portsBefore);
 });
 
 test("both toxics hold a chunk for exactly their delay", () => {
