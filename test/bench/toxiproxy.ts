@@ -5,13 +5,16 @@
  *
  *   npm run bench:toxiproxy [-- --smoke] [-- --rounds 5] [-- --seconds 2] [-- --only overhead|delays]
  *
- * The part `delays` measures how far short delays are off, and their CPU. It takes about 45 s.
+ * The part `delays` measures round trips of a given length under an open loop, and their CPU. It takes about a minute,
+ * and has the options `--round-trips 1,2,10,40` (in ms) and `--rate 600` (messages a second).
  */
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
+import { createHistogram, type RecordableHistogram as Histogram } from "node:perf_hooks";
+import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { Histogram } from "../../src/base/histogram.ts";
+import { Prng } from "../../src/base/prng.ts";
 import { halfTripToxic } from "../../src/harness/faults/network/delay-toxics.ts";
 import { clientLinks } from "../../src/harness/faults/network/links.ts";
 import type { ToxicSpec } from "../../src/toxiproxy/client.ts";
@@ -50,17 +53,13 @@ const DELAY: ToxicSpec = {
   attributes: { latency: 10, jitter: 0 },
 };
 
-const ROUND_TRIPS_MS = [0.4, 1.2, 2, 8];
-
-const ONE_PING: Shape = {
-  name: "1 connection, ping",
-  unit: "trips/s",
-  delayed: false,
-  run: (...run) => pings(1, ...run),
-};
+/** The embedded proxy's median round trip may exceed the requested one by the larger of these. */
+const AIM = { ms: 0.5, share: 0.03 } as const;
+/** The messages of an open loop take turns on this many connections. */
+const OPEN_CONNECTIONS = 4;
 
 const SHAPES: readonly Shape[] = [
-  ONE_PING,
+  { name: "1 connection, ping", unit: "trips/s", delayed: false, run: (...run) => pings(1, ...run) },
   { name: "32 connections, ping", unit: "trips/s", delayed: false, run: (...run) => pings(32, ...run) },
   { name: "1 connection, bulk", unit: "MiB/s", delayed: false, run: bulk },
   { name: "8 connections, latency 10 ms", unit: "trips/s", delayed: true, run: (...run) => pings(8, ...run) },
@@ -71,7 +70,12 @@ class Total {
   units = 0;
   seconds = 0;
   cpuMicros: number | null = 0;
-  readonly latency: Histogram = new Histogram();
+  readonly latency: Histogram = createHistogram({ highest: 60e9, figures: 4 });
+
+  /** The latency at a quantile, in nanoseconds. */
+  latencyNs(quantile: number): number {
+    return quantile === 0 ? this.latency.min : this.latency.percentile(100 * quantile);
+  }
 
   get rate(): number {
     return this.units / this.seconds;
@@ -89,25 +93,30 @@ async function main(): Promise<void> {
       rounds: { type: "string" },
       seconds: { type: "string" },
       only: { type: "string" },
+      "round-trips": { type: "string", default: "1,2,10,40" },
+      rate: { type: "string", default: "600" },
     },
   });
   const { only } = values;
   if (only !== undefined && only !== "overhead" && only !== "delays") throw new Error("--only: overhead or delays");
   const rounds = Number(values.rounds ?? (values.smoke ? 1 : 5));
   const durationMs = Number(values.seconds ?? (values.smoke ? 0.3 : 2)) * 1000;
+  const rttsMs = values["round-trips"].split(",").map(Number);
+  const rate = Number(values.rate);
+  if (![rate, ...rttsMs].every((value) => value > 0)) throw new Error("--rate and --round-trips: positive numbers");
   const cleanups: (() => unknown)[] = [];
   try {
     const echo = await startEcho();
     cleanups.push(() => echo.close());
     const address = `127.0.0.1:${(echo.address() as AddressInfo).port}`;
-    const contenders: Contender[] = [{ name: "direct", plain: address, delayed: null, cpuMicros: () => null }];
+    const direct: Contender = { name: "direct", plain: address, delayed: null, cpuMicros: () => null };
+    const contenders = [direct];
     const real = await findReal();
     if (typeof real === "string") console.log(`skipping the Go Toxiproxy: ${real}\n`);
     const targets = typeof real === "string" ? [OURS] : [OURS, real];
     // The delays have many more contenders, so each gets a shorter turn.
     if (only !== "overhead")
-      for (const target of targets)
-        await measureDelays(target, address, { rounds, durationMs: durationMs / 4 }, cleanups);
+      await measureDelays(targets, direct, { rttsMs, rate, rounds, durationMs: durationMs / 2 }, cleanups);
     if (only === "delays") return;
     for (const target of targets) contenders.push(await open(target, address, cleanups));
     console.log(`${rounds} interleaved rounds of ${durationMs / 1000} s each; pings of ${PING_BYTES} bytes\n`);
@@ -125,41 +134,65 @@ async function open(target: Target, upstream: string, cleanups: (() => unknown)[
   return { name: target.name, plain, delayed, cpuMicros: () => cpuMicros(child.pid) };
 }
 
-/** Prints the median error of each direction of a topology's round trips, beyond an undelayed proxy. */
+interface DelayOptions {
+  readonly rttsMs: readonly number[];
+  readonly rate: number;
+  readonly rounds: number;
+  readonly durationMs: number;
+}
+
+/** Prints how long a topology's round trips take through each proxy, and by how much that is too long. */
 async function measureDelays(
-  target: Target,
-  upstream: string,
-  { rounds, durationMs }: { readonly rounds: number; readonly durationMs: number },
+  targets: readonly Target[],
+  direct: Contender,
+  { rttsMs, rate, rounds, durationMs }: DelayOptions,
   cleanups: (() => unknown)[],
 ): Promise<void> {
-  const { child, client } = await startProcess({ after: (end) => void cleanups.push(end) }, target);
-  const delayed = (target === OURS ? [false, true] : [false]).flatMap((isPrecise) =>
-    ROUND_TRIPS_MS.map((rttMs) => ({ name: `${isPrecise ? "precise" : "whole"}-${rttMs}ms`, rttMs, isPrecise })),
-  );
-  const cases = [{ name: "undelayed", rttMs: 0, isPrecise: false }, ...delayed];
-  const proxies = await client.populate(cases.map(({ name }) => ({ name, listen: "127.0.0.1:0", upstream })));
-  for (const { name, rttMs, isPrecise } of delayed)
-    for (const link of clientLinks("n1")) {
-      const toxic = halfTripToxic(rttMs, link, isPrecise);
-      if (toxic !== null)
-        await client.addToxic(name, { ...toxic, name: link.stream, stream: link.stream, toxicity: 1 });
+  const cases = [...new Set([0, ...rttsMs])];
+  const contenders = [direct];
+  for (const target of targets) {
+    const { child, client } = await startProcess({ after: (end) => void cleanups.push(end) }, target);
+    for (const rttMs of cases) {
+      const name = `${target.name}-${rttMs}`;
+      const [proxy] = await client.populate([{ name, listen: "127.0.0.1:0", upstream: direct.plain }]);
+      for (const link of clientLinks("n1")) {
+        const toxic = halfTripToxic(rttMs, link, target === OURS);
+        if (toxic !== null)
+          await client.addToxic(name, { ...toxic, name: link.stream, stream: link.stream, toxicity: 1 });
+      }
+      contenders.push({ name, plain: proxy.listen, delayed: null, cpuMicros: () => cpuMicros(child.pid) });
     }
-  const contenders = proxies.map(({ name, listen }) => ({
-    name,
-    plain: listen,
-    delayed: null,
-    cpuMicros: () => cpuMicros(child.pid),
-  }));
-  const totals = await measure(ONE_PING, contenders, rounds, durationMs);
-  const medianMs = (name: string): number => (totals.get(name) as Total).latency.quantile(0.5) / 1e6;
-  row(`round trips, ${target.name}`, "added ms", "error ms/way", "CPU us/trip", "% of a core");
-  for (const { name, rttMs } of cases) {
-    const { cpuEach, rate } = totals.get(name) as Total;
-    const addedMs = medianMs(name) - medianMs("undelayed");
-    const cpu = cpuEach === null ? ["-", "-"] : [cpuEach.toFixed(0), ((cpuEach * rate) / 1e4).toFixed(0)];
-    row(`  ${name}`, addedMs.toFixed(2), ((addedMs - rttMs) / 2).toFixed(2), ...cpu);
   }
-  console.log("");
+  const prng = new Prng(1);
+  const shape: Shape = { name: "", unit: "trips/s", delayed: false, run: (...run) => openLoop(rate, prng, ...run) };
+  const totals = await measure(shape, contenders, rounds, durationMs);
+  const ms = (name: string, quantile: number): number => (totals.get(name) as Total).latencyNs(quantile) / 1e6;
+  console.log(
+    `A TCP echo at ${rate} messages a second; times in ms. A direct echo takes ${ms("direct", 0.5).toFixed(2)}.`,
+  );
+  console.log("The excess is the median, less the requested round trip and the median of the undelayed proxy.\n");
+  for (const target of targets) {
+    row(
+      target === OURS ? "embedded" : `Shopify's 2.${target.minor}`,
+      "median",
+      "excess",
+      "aim",
+      "shortest",
+      "p99",
+      "CPU us/trip",
+    );
+    for (const rttMs of cases) {
+      const name = `${target.name}-${rttMs}`;
+      const excessMs = ms(name, 0.5) - rttMs - ms(`${target.name}-0`, 0.5);
+      const aimMs = Math.max(AIM.ms, AIM.share * rttMs);
+      const aim = target === OURS ? `${excessMs <= aimMs ? "within" : "ABOVE"} ${aimMs.toFixed(2)}` : "-";
+      const [shortest, median, p99] = [0, 0.5, 0.99].map((quantile) => ms(name, quantile).toFixed(2));
+      const excess = rttMs === 0 ? ["-", "-"] : [excessMs.toFixed(2), aim];
+      const cpu = totals.get(name)?.cpuEach?.toFixed(0) ?? "-";
+      row(rttMs === 0 ? "  undelayed" : `  ${rttMs} ms`, median, ...excess, shortest, p99, cpu);
+    }
+    console.log("");
+  }
 }
 
 async function measure(
@@ -171,7 +204,7 @@ async function measure(
   const entered = contenders.filter((contender) => !shape.delayed || contender.delayed !== null);
   const totals = new Map(entered.map((contender) => [contender.name, new Total()]));
   const address = (contender: Contender) => (shape.delayed ? (contender.delayed as string) : contender.plain);
-  for (const contender of entered) await shape.run(address(contender), Math.min(300, durationMs), new Histogram());
+  for (const contender of entered) await shape.run(address(contender), Math.min(300, durationMs), createHistogram());
   for (let round = 0; round < rounds; round++)
     for (let turn = 0; turn < entered.length; turn++) {
       // Rotate the starting contender each round, to cancel ordering effects.
@@ -196,7 +229,7 @@ function print(shape: Shape, totals: ReadonlyMap<string, Total>): void {
   const each = shape.unit.replace("s/s", "").replace("/s", "");
   row(shape.name, shape.unit, "p50 us", "p99 us", `CPU us/${each}`);
   for (const [name, total] of totals) {
-    const us = (q: number): string => (total.latency.count === 0 ? "-" : (total.latency.quantile(q) / 1e3).toFixed(0));
+    const us = (q: number): string => (total.latency.count === 0 ? "-" : (total.latencyNs(q) / 1e3).toFixed(0));
     row(`  ${name}`, total.rate.toFixed(0), us(0.5), us(0.99), total.cpuEach?.toFixed(1) ?? "-");
   }
   const [direct, ours, real] = ["direct", "ours", "real"].map((name) => totals.get(name));
@@ -204,7 +237,7 @@ function print(shape: Shape, totals: ReadonlyMap<string, Total>): void {
     const cpu = ours.cpuEach === null || real.cpuEach === null ? "-" : (ours.cpuEach / real.cpuEach).toFixed(2);
     console.log(`  ratio of ours to real: throughput ${(ours.rate / real.rate).toFixed(2)}, CPU ${cpu}`);
     if (direct !== undefined && direct.latency.count > 0) {
-      const added = (total: Total): number => (total.latency.quantile(0.5) - direct.latency.quantile(0.5)) / 1e3;
+      const added = (total: Total): number => (total.latencyNs(0.5) - direct.latencyNs(0.5)) / 1e3;
       console.log(`  added latency, p50: ours ${added(ours).toFixed(0)} us, real ${added(real).toFixed(0)} us`);
     }
   }
@@ -243,6 +276,51 @@ async function pings(connections: number, address: string, durationMs: number, l
   };
   await Promise.all(Array.from({ length: connections }, one));
   return trips;
+}
+
+/** Sends pings at random times, without waiting for their echoes. Returns the number of round trips. */
+async function openLoop(
+  rate: number,
+  prng: Prng,
+  address: string,
+  durationMs: number,
+  latency: Histogram,
+): Promise<number> {
+  const ping = Buffer.alloc(PING_BYTES, 1);
+  const drained = Promise.withResolvers<void>();
+  let [sent, echoed, isSending] = [0, 0, true];
+  const connectOne = async (): Promise<{ readonly socket: Socket; readonly sentMs: number[] }> => {
+    const socket = await dial(address);
+    // The first echo also waits for the proxy to dial the server.
+    socket.write("x");
+    await once(socket, "data");
+    const sentMs: number[] = [];
+    let bytes = 0;
+    socket.on("data", ({ length }: Buffer) => {
+      const nowMs = performance.now();
+      for (bytes += length; bytes >= PING_BYTES; bytes -= PING_BYTES) {
+        latency.record(Math.round((nowMs - (sentMs.shift() as number)) * 1e6));
+        echoed++;
+      }
+      if (!isSending && echoed === sent) drained.resolve();
+    });
+    socket.once("close", () => drained.reject(new Error("the connection was closed during the measurement")));
+    return { socket, sentMs };
+  };
+  const connections = await Promise.all(Array.from({ length: OPEN_CONNECTIONS }, connectOne));
+  const until = performance.now() + durationMs;
+  const gapMs = (): number => (-Math.log(1 - prng.float()) * 1000) / rate;
+  for (let dueMs = performance.now(); dueMs < until; dueMs += gapMs()) {
+    const aheadMs = dueMs - performance.now();
+    if (aheadMs > 0) await sleep(aheadMs);
+    const { socket, sentMs } = connections[sent++ % connections.length];
+    sentMs.push(performance.now());
+    socket.write(ping);
+  }
+  isSending = false;
+  await drained.promise;
+  for (const { socket } of connections) socket.destroy();
+  return sent;
 }
 
 /** Streams data through one connection as fast as possible. Returns the MiB echoed back. */
