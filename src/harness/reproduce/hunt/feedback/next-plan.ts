@@ -5,6 +5,7 @@ import type { Prng } from "../../../../base/prng.ts";
 import type { Plan } from "../../../model/plan.ts";
 import { type Pair, possiblePairs } from "../generate/directed/pairs.ts";
 import { type Goal, goalOf, SWARM } from "../generate/goal.ts";
+import { withSerializableRanges } from "../generate/random-load.ts";
 import { randomPlan } from "../generate/random-plan.ts";
 import type { SearchSpace } from "../generate/search-space.ts";
 import type { HuntFeedback } from "./findings.ts";
@@ -16,6 +17,8 @@ export const PLAN_NAME_PREFIX = "drawn-";
 const REDRAWS_MAX = 10;
 /** Further redraws are swarm plans, since every plan with the goal may have the features of a known failure. */
 const DIRECTED_REDRAWS_MAX = 5;
+/** The share of redrawn plans whose ranges use both read modes. A seed's own plan must stay as it was released. */
+const BOTH_MODES_SHARE = 0.75;
 
 export interface NextPlan {
   readonly plan: Plan;
@@ -36,12 +39,15 @@ export function nextPlan(seed: number, space: SearchSpace, feedback: HuntFeedbac
   const swept = seeded.kind === "availability" ? null : queue.nextGoal(feedback.stored, space, prng);
   let goal = swept ?? preferredGoal(seeded, space, feedback, prng);
   const pair = goal.kind === "pair" ? goal : undefined;
-  let plan = randomPlan(seed, goal === seeded ? `${PLAN_NAME_PREFIX}${seed}` : `redrawn-${seed}`, space, goal);
+  const ownName = `${PLAN_NAME_PREFIX}${seed}`;
+  let plan = randomPlan(seed, goal === seeded ? ownName : `redrawn-${seed}`, space, goal);
   for (let redraws = 0; redraws < REDRAWS_MAX && prng.float() >= feedback.acceptanceOf(plan); redraws++) {
     // The sweep keeps its goal, or a failure during one activity would hold up its queue.
     if (redraws === DIRECTED_REDRAWS_MAX && swept === null) goal = SWARM;
     plan = randomPlan(seed, `redrawn-${seed}`, space, goal, prng.fork());
   }
+  if (plan.name !== ownName && namedPrng(seed, "read modes").float() < BOTH_MODES_SHARE)
+    plan = withSerializableRanges(plan, space);
   const faults = sweptFaults(plan, feedback.stored, space, prng);
   return { plan: faults === null ? plan : { ...plan, name: `swept-${seed}`, faults }, goal, pair };
 }

@@ -5,6 +5,7 @@ import type { WorkloadKind } from "../../../load/kind.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../../model/operations.ts";
 import { CANCEL_PERCENT_MAX, isFileTarget, type Plan, roleOf } from "../../../model/plan.ts";
 import { offers, traitsOf } from "../../../model/store-traits.ts";
+import { defaultChecks } from "../../../plan/checks.ts";
 import type { Draw } from "../../../plan/ranges.ts";
 import { CONNECTIONS_MAX } from "../../../plan/schema.ts";
 import { CLIENT_REQUIREMENTS } from "../../../run/launch/requirements.ts";
@@ -94,7 +95,7 @@ export function randomClients(draw: Draw, cancelDraw: Draw, { ratePerSecond, cou
 export function usableClasses(draw: Draw): readonly OperationClass[] {
   return OPERATION_CLASSES.filter(
     (name) =>
-      // One more class to draw from would give every seed another plan.
+      // One more class to draw from would give every seed another plan, so `withSerializableRanges` adds this one.
       name !== "range-serializable" &&
       offers(draw.plan.target, OPERATIONS[name].requires) &&
       !(name === "look-back" && draw.avoids("compacted-read-in-txn")) &&
@@ -113,6 +114,16 @@ export function randomMix(draw: Draw): Mix {
     ...(draw.chance(0.4) ? draw.some(classes, 2) : []),
   ];
   return Object.fromEntries(chosen.map((name) => [name, draw.integer(1, 5)]));
+}
+
+/** Makes half of the plan's ranges serializable, if the target offers that. */
+export function withSerializableRanges(plan: Plan, { registry }: SearchSpace): Plan {
+  if (!offers(plan.target, OPERATIONS["range-serializable"].requires)) return plan;
+  const phases = plan.phases.map((phase) => {
+    const half = (phase.mix.range ?? 0) / 2;
+    return half === 0 ? phase : { ...phase, mix: { ...phase.mix, range: half, "range-serializable": half } };
+  });
+  return { ...plan, phases, checks: defaultChecks({ ...plan, phases }, registry) };
 }
 
 /** A lighter load might have no request cancelled in time. */

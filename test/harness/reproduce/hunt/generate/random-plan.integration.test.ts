@@ -21,6 +21,7 @@ import { HuntFeedback } from "../../../../../src/harness/reproduce/hunt/feedback
 import { nextPlan } from "../../../../../src/harness/reproduce/hunt/feedback/next-plan.ts";
 import { SweepQueue } from "../../../../../src/harness/reproduce/hunt/feedback/sweep-queue.ts";
 import { EMPTY_PLAN } from "../../../../../src/harness/reproduce/hunt/generate/search-space.ts";
+import { isRepeatedBySeed } from "../../../../../src/harness/reproduce/hunt/hunt-target.ts";
 import { refuseImpossible } from "../../../../../src/harness/run/launch/possible.ts";
 import { loadPlanText } from "../../../../../src/harness/run/plan-file.ts";
 import { temporaryFolder } from "../../../../support/resources.ts";
@@ -218,6 +219,12 @@ test("the feature of a frequent failure is drawn less often, and the others are 
   const share = (name: string): number => plans.filter((plan) => plan[name] !== null).length / plans.length;
   assert.ok(share("compactions") > 0 && share("compactions") < 0.2, String(share("compactions")));
   assert.ok(share("leases") > 0.25, String(share("leases")));
+  const withLists = plans.filter((plan) => hasOperation(plan, "range-serializable"));
+  assert.notDeepEqual(withLists, []);
+  for (const plan of withLists) {
+    assert.deepEqual([isRepeatedBySeed(plan), plan.checks.includes("serializable")], [false, true]);
+    assert.deepEqual(parsePlan(planText(plan, BUILT_IN), plan.name, () => 0, BUILT_IN).phases, plan.phases);
+  }
 });
 
 test("plugins take part with their ranges or their schema, unless settings cannot be generated", () => {
