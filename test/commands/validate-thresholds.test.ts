@@ -51,6 +51,9 @@ test("a limit on an outage draws a warning if the heal comes before it", async (
   assert.equal(await outageWarnings("put.run.outage < 15s", "faults.0.partition.isolate=follower"), "");
   for (const harmless of ["put.run.outage < 10s", "put@n1.run.outage < 15s", "request.run.outage < 15s"])
     assert.equal(await outageWarnings(harmless), "");
+  // Serializable ranges need no leader.
+  for (const what of ["request", "range-serializable"])
+    assert.equal(await outageWarnings(`${what}.run.outage < 15s`, "phases.steady.mix={ range-serializable: 1 }"), "");
 });
 
 test("a limit on an outage draws a warning if the gaps between the requests can exceed it", async () => {

@@ -265,6 +265,23 @@ slowTest("staleness: a member that stands still is measured exactly after its re
   assertFlat(run, 130);
 });
 
+slowTest("staleness: ranges of a member that stands still are measured exactly, and apart from its gets", () => {
+  const get = { kind: "get", key: "k5", serializable: true } as const;
+  const operations = Array.from({ length: 6000 }, (_, i) => {
+    const range = { from: `k${i % 7}`, to: "l", count: 0, digest: 0 };
+    if (i % 100 === 50) return operation(i / 10, { ...get, form: "range" }, { revision: 1, kv: null, range });
+    if (i % 100 === 51) return operation(i / 10, get, { revision: 1, kv: null });
+    const revision = i + 2 - 2 * Math.round(i / 100);
+    return operation(i / 10, { kind: "put", key: `k${i % 5}`, value: `${i}` }, { revision });
+  });
+  const windows = [{ name: "before", startNs: 0, endNs: 600 * S } as const];
+  const run = { seconds: 600, operations, options: { windows } };
+  const [gets, ranges] = agreed(run, ({ staleness }) => staleness, [130]);
+  // Only k0 to k4 are written, and 17 of the ranges begin after them.
+  deepEqual([gets.stale, gets.outdated, ranges.stale, ranges.outdated], [60, 0, 60, 43]);
+  assertFlat(run, 130);
+});
+
 test("staleness: the reads between two faults end up in the window `during`", () => {
   const healedAt = (afterStartNs: number): Checked => {
     const row = { window: "after", member: "n1", reads: 1, stale: 0, worstNs: 0, worstRevisions: 0 } as const;

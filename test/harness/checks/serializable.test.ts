@@ -170,6 +170,59 @@ test("staleness counts from the first acknowledgement of a higher revision to th
   ]);
 });
 
+/** A serializable range of [from, to) that took 1 ms. Staleness needs only its bounds and its revision. */
+function listed(from: string, to: string, revision: number, atMs: number): OperationRecord {
+  const request = { kind: "get", key: from, serializable: true, form: "range" } as const;
+  const response = { kind: "get", revision, kv: null, range: { from, to, count: 0, digest: 0 } } as const;
+  const times = { intendedNs: atMs * MS, startNs: atMs * MS, endNs: (atMs + 1) * MS };
+  const outcome = { kind: "ok", response } as const;
+  return { type: "operation", id: 1000, client: 0, member: "n1", phase: "load", request, ...times, outcome };
+}
+
+test("a range is outdated from the acknowledgement of the first write to any of its keys that it missed", () => {
+  const { operations } = new Serializable()
+    .put("c", "1", 2, { at: [0, 10] })
+    .put("b", "created", 3, { at: [90, 100] })
+    .delete("c", 1, 4, { at: [190, 200] })
+    .put("e", "1", 5, { at: [290, 300] });
+  const ageMs = (...list: Parameters<typeof listed>) => staleness([...operations, listed(...list)]).agesNs[0] / MS;
+  equal(ageMs("a", "z", 2, 500), 400, "a creation");
+  equal(ageMs("c", "z", 2, 500), 300, "a deletion");
+  equal(ageMs("a", "z", 3, 500), 300, "a write that the range shows");
+  equal(ageMs("a", "b", 2, 500), 0, "the end of a range is not part of it");
+  equal(ageMs("d", "f", 2, 295), 0, "a write that was not yet acknowledged");
+  equal(ageMs("a", "z", 5, 500), 0, "a current range");
+});
+
+test("gets and ranges are summarized apart", () => {
+  const { operations } = written().read("b", null, 2, { at: [100, 110], member: "n1" });
+  const row = { window: "before", member: "n1", reads: 1, stale: 1, worstRevisions: 1 };
+  deepEqual(stalenessIn(staleness([...operations, listed("a", "c", 2, 50)]), WINDOWS), [
+    { ...row, worstNs: 70 * MS, outdated: 0, worstAgeNs: 0 },
+    { ...row, class: "range-serializable", worstNs: 20 * MS, outdated: 1, worstAgeNs: 20 * MS },
+  ]);
+});
+
+test("the ages of ranges agree with comparing every range with every write", () => {
+  for (let seed = 0; seed < 50; seed++) {
+    const prng = new Prng(seed);
+    const key = (): string => `k${10 + prng.below(1 + seed)}`;
+    // The responses arrive out of the order of their revisions.
+    const writes = Array.from({ length: 60 }, (_, i) => ({ key: key(), revision: i + 2, ms: 10 * i + prng.below(40) }));
+    const history = new Serializable();
+    for (const { key, revision, ms } of writes) history.put(key, "v", revision, { at: [0, ms] });
+    const lists = Array.from({ length: 40 }, (_, i) => {
+      const [from, to] = [key(), key()].sort();
+      return [from, to, 1 + prng.below(61), 17 * i] as const;
+    });
+    const expected = lists.map(([from, to, revision, atMs]) => {
+      const missed = writes.filter((write) => write.key >= from && write.key < to && write.revision > revision);
+      return Math.max(0, ...missed.map(({ ms }) => (atMs - ms) * MS));
+    });
+    deepEqual([...staleness([...history.operations, ...lists.map((list) => listed(...list))]).agesNs], expected);
+  }
+});
+
 test("staleness agrees with comparing every read with every response", async () => {
   await fc.assert(
     fc.property(fc.nat(), (seed) => {

@@ -245,3 +245,15 @@ test("the last range of the mix that the store failed is rebuilt at its full siz
     ["n2 k50 l", "n1 k20 k70"],
   );
 });
+
+test("serializable ranges are probed and repeated as such, and a failure names their class", async () => {
+  const errorOf = (_key: string, { serializable, rangeEnd }) => (serializable && rangeEnd.length > 0 ? TIMEOUT : null);
+  const request = { kind: "get", key: "k20", serializable: true, form: "range" };
+  const outcome = { kind: "failed", reason: "internal: boom" };
+  const failed = { id: 0, client: 0, member: "n1", phase: "p", request, intendedNs: 0, startNs: 0, endNs: 0, outcome };
+  const reads = failedReadsOfMix(Operations.of([failed]), new Keys({ prefix: "k", count: 100 }), 50);
+  for (const options of [{ shapes: ["range", "range-serializable"] }, { shapes: ["range"], reads }]) {
+    const { failures } = await probe(1, { ...options, isThorough: false }, errorOf);
+    assert.deepEqual(new Set(failures.map(({ shape }) => shape)), new Set(["range-serializable"]));
+  }
+});

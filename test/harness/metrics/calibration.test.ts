@@ -57,6 +57,8 @@ const N3_REFUSES = refusing("n3");
 const WARMING_UP = warmingUp(0.4);
 const READS_UNTOUCHED = { reads: "untouched" };
 const READS_WRITTEN = { reads: "written" };
+const LISTS_UNTOUCHED = { reads: "a", rangeEnd: "written" };
+const LISTS_WRITTEN = { reads: "a", rangeEnd: "z" };
 
 type Case = readonly [scenario: Scenario, truths: Readonly<Record<string, number>>];
 
@@ -92,14 +94,19 @@ const CASES: Readonly<Record<MeasureName, readonly Case[]>> = {
   ],
   staleness: [
     [READS_UNTOUCHED, { "get-serializable.cut.staleness": 5 * SECOND, "get-serializable@east.cut.staleness": 0 }],
+    [LISTS_UNTOUCHED, { "range-serializable.cut.staleness": 5 * SECOND, "range-serializable@east.cut.staleness": 0 }],
   ],
   outdated: [
     [READS_UNTOUCHED, { "get-serializable.cut.outdated": 0 }],
     [READS_WRITTEN, { "get-serializable.cut.outdated": 1 / 3, "get-serializable@west.cut.outdated": 1 }],
+    [LISTS_UNTOUCHED, { "range-serializable.cut.outdated": 0 }],
+    [LISTS_WRITTEN, { "range-serializable.cut.outdated": 1 / 3, "range-serializable@west.cut.outdated": 1 }],
   ],
   age: [
     [READS_UNTOUCHED, { "get-serializable.cut.age": 0 }],
     [READS_WRITTEN, { "get-serializable.cut.age": 5 * SECOND, "get-serializable@n1.cut.age": 0 }],
+    [LISTS_UNTOUCHED, { "range-serializable.cut.age": 0 }],
+    [LISTS_WRITTEN, { "range-serializable.cut.age": 5 * SECOND, "range-serializable@n1.cut.age": 0 }],
   ],
   capacity: [[N2_REFUSES, { "request.steady.capacity": RATE - (7 * 100) / 30 }]],
   cpu: [[BUSY, { "request.steady.cpu": MS, "request.run.cpu": MS }]],

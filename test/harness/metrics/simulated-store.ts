@@ -28,7 +28,7 @@ export const END_NS = 30 * SECOND;
 /** The site east has n1 and n3, and west has n2. */
 const PLAN_TEXT = `name: p
 topology: { sites: [east, west], rtt: 2ms }
-phases: [{ name: steady, open: { ratePerSecond: ${RATE} }, duration: 30s, mix: { put: 1, get-serializable: 1 } }]
+phases: [{ name: steady, open: { ratePerSecond: ${RATE} }, duration: 30s, mix: { put: 2, get-serializable: 1, range-serializable: 1 } }]
 faults: [{ name: cut, partition: { isolate: { site: west } }, phase: steady, at: 10s, duration: 5s }]`;
 export const PLAN = {
   ...parsePlan(PLAN_TEXT, "p", () => 1, BUILT_IN),
@@ -54,6 +54,8 @@ export interface Scenario {
   readonly watchLagNs?: number;
   /** A key that is read after each put of the key "written". During the cut, n2 serves its state from before it. */
   readonly reads?: string;
+  /** Makes those reads ranges, which end before this key. */
+  readonly rangeEnd?: string;
   readonly events?: readonly RunEvent[];
   /** Replaces or adds fields of the cut's injection. */
   readonly cut?: object;
@@ -79,6 +81,7 @@ function historyOf({
   serve = ({ dueNs }) => dueNs + MS,
   lateNs = 0,
   reads,
+  rangeEnd,
   stretch = 1,
 }: Scenario): Operations {
   const operations = new Operations();
@@ -112,10 +115,11 @@ function historyOf({
       keys.code(reads),
       readNs,
       readNs,
-      OPERATIONS["get-serializable"],
+      OPERATIONS[rangeEnd === undefined ? "get-serializable" : "range-serializable"],
     );
     const served = member === "n2" ? westRevision : revision;
     operations.complete(get, readNs + MS, served);
+    if (rangeEnd !== undefined) operations.setRange(get, keys.code(reads), keys.code(rangeEnd), 0, 0);
     if (reads === "written") operations.setResult(get, served, 2, served, served - 1);
   }
   return operations;

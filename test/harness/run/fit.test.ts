@@ -41,6 +41,12 @@ function fitted(argument: string, target: string, set: readonly string[] = []) {
   });
 }
 
+test("a store without serializable reads gets linearizable ranges in their place, not gets", async () => {
+  const set = ["phases.faults.mix={ range: 1, range-serializable: 2, update: 1 }"];
+  const { loaded } = await fitted("faults", "kine", set);
+  assert.deepEqual(loaded.phases[1].mix, { range: 3, update: 1 });
+});
+
 test("every change is reported: of the mix, the workloads, the faults, the keys and the checks", async () => {
   const { loaded, changes } = await fitted("faults", "kine");
   assert.equal(

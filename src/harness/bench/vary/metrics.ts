@@ -96,8 +96,8 @@ function mainMetrics(plan: Plan): readonly string[] {
 }
 
 /**
- * The heaviest write, and the heaviest read of each mode, with ranges apart if some are serializable. Pooled, reads that
- * go on would hide writes that stop.
+ * The heaviest write, and the heaviest read of each mode, with ranges apart if some are serializable. Pooled, reads
+ * that go on would hide writes that stop.
  */
 function mainClasses({ phases }: Plan, sent: readonly OperationClass[]): readonly OperationClass[] {
   const open = phases.filter(({ measured, loop }) => measured && loop.kind === "open");

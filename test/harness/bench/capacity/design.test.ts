@@ -61,7 +61,7 @@ test("the plans that the docs suggest can be searched", () => {
     assert.ok(design(readFileSync(`workloads/${name}.yaml`, "utf8")).range.min > 0);
 });
 
-test("the read share keeps the proportions on each side, and the read mode applies to all gets", () => {
+test("the read share keeps the proportions on each side, and the read mode applies to all gets and ranges", () => {
   const mixes = (plan: string, varied: CapacityOptions["varied"]) =>
     subjects(plan, { varied }).map((one) => one.design.planAt(1000, 1).phases.at(-1)?.mix);
   assert.deepEqual(mixes(PLAN, { "read-share": [0, 50, 100] }), [
@@ -71,6 +71,12 @@ test("the read share keeps the proportions on each side, and the read mode appli
   ]);
   assert.deepEqual(mixes(MANY_PHASES, { "read-mode": ["serializable"], "read-share": [80] }), [
     { "get-serializable": 80, put: 20 },
+  ]);
+  const lists =
+    "phases: [{ name: p, open: { ratePerSecond: 9 }, duration: 9s, mix: { range: 2, range-serializable: 1 } }]";
+  assert.deepEqual(mixes(`name: lists\n${lists}`, { "read-mode": ["serializable", "linearizable"] }), [
+    { "range-serializable": 3 },
+    { range: 3 },
   ]);
 });
 

@@ -1,6 +1,6 @@
 /** The charts of a run with faults, with a line for each side: a few large ones to open on, and all of them below. */
 
-import { clip, plural } from "../../../model/format.ts";
+import { capitalize, clip, plural } from "../../../model/format.ts";
 import {
   comparedKinds,
   kindsInBothModes,
@@ -8,6 +8,7 @@ import {
   OPERATIONS,
   type OperationClass,
   readClasses,
+  readModeOf,
 } from "../../../model/operations.ts";
 import type { TimeBucket } from "../../../model/samples.ts";
 import type { StoredRun } from "../../../model/stored-run.ts";
@@ -16,6 +17,7 @@ import { keysOf } from "../../plot/draw.ts";
 import { plotGroup } from "../../plot/figure.ts";
 import { overlaps } from "../../plot/layer.ts";
 import type { Axis, Band, LinePlot } from "../../plot/model.ts";
+import { READ_NOUNS } from "../../text/measured/read-cost.ts";
 import type { Featured } from "../lead-plots.ts";
 import { classesOf, WATCH_LABEL } from "../periods.ts";
 import { faultBands } from "../time-axis.ts";
@@ -29,14 +31,6 @@ const LEADING_HEIGHT = 190;
 const NAMED_FAULTS_MAX = 2;
 const NAME_MAX_CHARACTERS = 40;
 const DESCRIPTION_MAX_CHARACTERS = 120;
-
-/** The titles of the first screen, whose reader may not know etcd's names for its requests. */
-const PLAIN_NAMES: Readonly<Partial<Record<OperationClass, string>>> = {
-  "get-linearizable": "Linearizable reads",
-  "get-serializable": "Serializable reads",
-  "range-serializable": "Serializable range reads",
-  put: "Writes (put)",
-};
 
 export const PANEL_STYLE = `
 .panels { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(100%, 520px), 1fr)); gap: 8px; }
@@ -72,8 +66,9 @@ export function leadPanels(run: StoredRun, whole: Axis, featured?: Featured): Ht
     plot === undefined || keysOf(plot).length === 0
       ? []
       : [{ ...plot, id: `leading-${plot.id}`, title, caption, height: LEADING_HEIGHT }];
+  const shown = panels.requests.map(({ name }) => name);
   const requests = panels.requests.flatMap(({ name, plots: [rate, latency] }) => {
-    const title = PLAIN_NAMES[name] ?? OPERATIONS[name].label;
+    const title = plainTitle(name, shown);
     const isDetailed = (name === featured?.what && featured.isLatency) || panels.requests.length === 1;
     return [
       ...titled(rate, title, "successes per second and member"),
@@ -86,6 +81,14 @@ export function leadPanels(run: StoredRun, whole: Axis, featured?: Featured): Ht
   const plots = [...requests.slice(0, room), ...watches].slice(0, LEADING_MAX);
   const charts = plotGroup(panels.axis, plots, { compact: true });
   return charts && html`<div class="leading">${panels.legend}${charts}</div>`;
+}
+
+/** A title of the first screen, whose reader may not know etcd's names for its requests. */
+function plainTitle(name: OperationClass, shown: readonly OperationClass[]): string {
+  const { read, label } = OPERATIONS[name];
+  if (read !== null && comparedKinds(shown).includes(read))
+    return `${capitalize(readModeOf(name))} ${READ_NOUNS[read]}s`;
+  return name === "put" ? "Writes (put)" : label;
 }
 
 /** A panel each for the read modes, the writes and the watches, with their rates and their latencies. */

@@ -26,7 +26,7 @@ export const READ_NOUNS: Readonly<Record<ReadKind, string>> = { get: "read", ran
 /** What a sentence says after a linearizable and after a serializable read, about how current it is. */
 type Freshness = readonly [linearizable: string, serializable: string];
 
-/** One sentence for each kind of read that has a median or closed loops of its own. Only the first explains the modes. */
+/** One sentence for each kind of read that has a median or its own closed loops. The first explains the modes. */
 export function readCostTexts(baseline: Baseline | null, samples: Samples, verdict: Verdict): readonly string[] {
   const promise = ` (must be current${staleReads(verdict).length > 0 ? ", but some were not" : ""})`;
   const freshnessAt = (i: number): Freshness => (i === 0 ? [promise, MAY_BE_STALE] : ["", ""]);
