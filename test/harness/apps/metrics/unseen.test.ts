@@ -118,6 +118,12 @@ test("the worst case joins unseen times to each other and to seen waits, but not
   );
 });
 
+test("a run of a release that stored no worst case meets no limit in its unseen time", () => {
+  const result = run((script) => hold(script, 11, 12, "sent"));
+  for (const { instances } of result.samples.applications[0].intervals) for (const one of instances) delete one.atWorst;
+  equal(verdicts(result, "cut.call-outage < 5m", "cut.call-max < 5m"), "inconclusive inconclusive");
+});
+
 test("an interval whose calls were all held back has a worst case too", () => {
   const result = runTest((script) => hold(script.call(1, 0.01), 11, 15, "failed"));
   equal(

@@ -6,9 +6,11 @@ import { connect, constants, createServer, type ServerHttp2Stream } from "node:h
 import type { AddressInfo, Server } from "node:net";
 import { type TestContext, test } from "node:test";
 import { Etcd } from "../../../../src/client/node.ts";
+import { toMessage } from "../../../../src/client/request.ts";
 import { CallMeter } from "../../../../src/harness/apps/metrics/call-meter.ts";
 import { Gateway, Listeners } from "../../../../src/harness/apps/runtimes/gateway.ts";
 import { PLAIN } from "../../../../src/harness/apps/runtimes/transport.ts";
+import { RangeRequest, TxnRequest } from "../../../../src/proto/gen/etcdserverpb.ts";
 import { eventually } from "../../cluster/support.ts";
 
 /** An empty gRPC message. */
@@ -19,7 +21,11 @@ async function gatewayTo(t: TestContext, server: Server) {
   await once(server.listen(0, "127.0.0.1"), "listening");
   const outcomes: string[] = [];
   const clock = { nowNs: 0 };
-  const sink = { addCall: ({ outcome }) => outcomes.push(outcome), addOutage: () => undefined };
+  const outagesNs: number[] = [];
+  const sink = {
+    addCall: ({ outcome }) => outcomes.push(outcome),
+    addOutage: (_, { startNs, endNs }) => outagesNs.push(endNs - startNs),
+  };
   const meter = new CallMeter("w-n1", () => clock.nowNs, sink);
   const gateway = Object.assign(new Gateway(PLAIN), { calls: meter });
   const listeners = new Listeners();
@@ -28,7 +34,7 @@ async function gatewayTo(t: TestContext, server: Server) {
     listeners.close();
     server.close();
   });
-  return { gateway, meter, clock, outcomes, url: `http://127.0.0.1:${port}` };
+  return { gateway, meter, clock, outcomes, outagesNs, url: `http://127.0.0.1:${port}` };
 }
 
 async function grpc(t: TestContext) {
@@ -140,6 +146,33 @@ test("the probes of faultline's own client are no calls", async (t) => {
   await once(probed, "probe");
   gateway.reset();
   deepEqual(outcomes, ["disconnected"]);
+});
+
+test("only a request that needs a leader ends an outage of writes", async (t) => {
+  const range = (serializable: boolean) => ({ request: { kind: "requestRange", value: { serializable } } });
+  const cases = [
+    ["KV/Range", RangeRequest, { serializable: true }, false],
+    ["KV/RangeStream", RangeRequest, { serializable: true }, false],
+    ["KV/Txn", TxnRequest, { success: [range(true)] }, false],
+    ["Lease/LeaseLeases", RangeRequest, {}, false],
+    ["KV/Range", RangeRequest, {}, true],
+    ["KV/Txn", TxnRequest, { success: [range(true)], failure: [range(false)] }, true],
+    ["KV/Range", null, {}, true],
+  ] as const;
+  for (const [method, codec, fields, endsOutage] of cases) {
+    const { call, respond, clock, meter, outagesNs } = await grpc(t);
+    const body = codec === null ? Buffer.from([0xff]) : codec.encode(toMessage(codec, fields, method));
+    await call(PUT);
+    clock.nowNs += 1e9;
+    await respond(`/etcdserverpb.${method}`, 0, "", Buffer.from([0, 0, 0, 0, body.length, ...body]));
+    clock.nowNs += 1e9;
+    meter.finish();
+    deepEqual(
+      [Math.max(...outagesNs), meter.whyHidden],
+      [endsOutage ? 1e9 : 2e9, null],
+      JSON.stringify([method, fields]),
+    );
+  }
 });
 
 test("a refused token is an error unless the next attempt succeeds", async (t) => {
