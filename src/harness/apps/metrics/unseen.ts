@@ -29,6 +29,7 @@ export function onlyDelayed({ startNs, endNs, mayHaveFailed, isResumed }: Unseen
 export class UnseenTimes {
   /** In order of their ends. Times with different causes may overlap. */
   readonly all: UnseenTime[] = [];
+  #sentForLeaderNs = Number.NEGATIVE_INFINITY;
 
   add(time: UnseenTime): void {
     if (time.cause !== "held" && time.endNs - time.startNs < RECONNECTION_NS) return;
@@ -42,10 +43,17 @@ export class UnseenTimes {
         endNs: Math.max(last.endNs, time.endNs),
         mayHaveFailed: last.mayHaveFailed || time.mayHaveFailed,
       };
+    // The call may overtake its last announcement, which can take another connection.
+    if (time.cause === "held" && this.#sentForLeaderNs > time.startNs) this.#resume(time.endNs, null, true);
   }
 
   /** The instance has sent a request with this deadline. */
   sent(atNs: number, timeoutMs: number | null, needsLeader: boolean): void {
+    if (needsLeader) this.#sentForLeaderNs = atNs;
+    this.#resume(atNs, timeoutMs, needsLeader);
+  }
+
+  #resume(atNs: number, timeoutMs: number | null, needsLeader: boolean): void {
     const last = this.all.at(-1);
     if (last === undefined || last.isResumed || atNs - last.endNs > RETRY_PAUSE_NS) return;
     const isHeld = last.cause === "held";

@@ -81,6 +81,8 @@ test("held-back calls void a limit on errors only if one failed, none was sent, 
     errors((script) => hold(script, 11, 15.9, "sent")),
     "met met",
   );
+  const overtaking = (script: CallScript) => hold(script, 11, 12.1, "silent").call(11.999, 0.01);
+  equal(errors(overtaking), "met met");
   for (const write of [
     (script) => hold(script, 11, 16.1, "sent"),
     (script) => hold(script, 11, 12, "silent"),
