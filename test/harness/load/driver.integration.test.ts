@@ -883,12 +883,12 @@ test("plainWatcher exempts each member's first watcher from the settings of the 
     async ({ driver }) => {
       await driver.runPhase(closed);
       assert.equal(await driver.watchersCaughtUp(LONG_MS), true);
-      const events = Map.groupBy(ofType(driver, "event"), ({ watcher }) => watcher < plan.members);
+      const events = Map.groupBy(ofType(driver, "event"), ({ watcher }) => watcher < MEMBERS);
       const kindsOf = (own) =>
         [...Map.groupBy(own, ({ watcher }) => watcher).values()].map(
           (all) => `${new Set(all.map(({ key }) => key)).size > 1} ${all[0].previous !== undefined}`,
         );
-      assert.deepEqual(kindsOf(events.get(true)), Array(plan.members).fill("true false"));
+      assert.deepEqual(kindsOf(events.get(true)), Array(MEMBERS).fill("true false"));
       assert.deepEqual(new Set(kindsOf(events.get(false))), new Set(["false true"]));
     },
     { plan: { ...plan, clients } },

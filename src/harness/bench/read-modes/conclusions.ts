@@ -25,6 +25,8 @@ interface Conclusions {
 const SAVING_MIN = 0.1;
 /** The share of the saving by which a marked serializable median may understate it. */
 const SAVING_ERROR_MAX = 0.25;
+/** The share of the greatest saving below which another is quoted too. */
+const SMALL_SAVING = 1 / 3;
 const ONLY_CHECKS = "The exit code means only that the consistency checks passed.";
 const LIGHTER_LOAD = "with more cores, or with a lower `--rate`";
 
@@ -147,7 +149,15 @@ function latencyText(places: readonly Place[], noun: Noun): string {
   const start = `Through ${placeText(place)}, the median ${noun} takes`;
   if (hasMark(place.serializable, "p50"))
     return `${start} ${linearizable} if linearizable. Serializable ${noun}s were sent too late to measure their median exactly.`;
-  return `${start} ${serializable} if serializable and ${linearizable} if linearizable.`;
+  return `${start} ${serializable} if serializable and ${linearizable} if linearizable.${nearestText(places, place)}`;
+}
+
+/** Names the place that saves least, if the answer's saving would mislead its clients. */
+function nearestText(places: readonly Place[], slowest: Place): string {
+  const nearest = worst(places, (place) => (hasMark(place.serializable, "p50") ? null : -savingNs(place)));
+  if (nearest === undefined || nearest === slowest || savingNs(nearest) >= SMALL_SAVING * savingNs(slowest)) return "";
+  const [serializable, linearizable] = READ_MODES.map((mode) => percentileText(nearest[mode], "p50"));
+  return ` Through ${placeText(nearest)}, it takes ${serializable} and ${linearizable}.`;
 }
 
 function oldValueFindings(places: readonly Place[], noun: Noun): readonly string[] {

@@ -1,8 +1,7 @@
 /** Finds what the read-modes benchmark leaves out of a user's plan, or changes in it. */
 import { routesByRole } from "../../load/clients.ts";
-import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
+import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../model/operations.ts";
 import type { KeySpace, Phase, Plan } from "../../model/plan.ts";
-import { hasOperation } from "../../plan/checks.ts";
 import { settingsOf } from "../../plan/workloads.ts";
 import { askedChecks } from "../../run/left-out.ts";
 import type { LoadedPlan } from "../../run/plan-file.ts";
@@ -34,15 +33,16 @@ function leftOut(
 ): readonly Difference[] {
   const { plan, registry } = whole;
   const namesOf = (all: readonly { readonly name: string }[]): readonly string[] => all.map(({ name }) => name);
-  const isUnused = {
-    [`phases.${phase?.name}.via`]: phase !== undefined && routesByRole(phase),
+  const isMeasured = (name: OperationClass): boolean =>
+    plan.phases.some(({ measured, mix }) => measured && (mix[name] ?? 0) > 0);
+  const isUnused: Readonly<Record<string, boolean>> = {
     topology: plan.topology !== undefined && members.every((size) => size === 1),
     epochs: plan.epochs !== undefined,
     stopEarly: (plan.stopEarly ?? []).length > 0,
   };
   const parts: Record<Part, readonly string[]> = {
     phase: namesOf(plan.phases.filter((other) => other !== phase)),
-    operation: OPERATION_CLASSES.filter((name) => hasOperation(plan, name) && !(name in workload.mix)),
+    operation: OPERATION_CLASSES.filter((name) => isMeasured(name) && !(name in workload.mix)),
     workload: namesOf(registry.workloads.filter((kind) => settingsOf(plan, kind) !== null)),
     application: namesOf(plan.apps ?? []),
     fault: namesOf(plan.faults),
@@ -69,6 +69,7 @@ function loadDifferences(phase: Phase | undefined, workload: Workload): readonly
   const differences: readonly (Difference | false)[] = [
     raised.length > 0 && { kind: "mix", planned, raised },
     !isSameLoop && { kind: "loop", planned: loop },
+    routesByRole(phase) && { kind: "via" },
     names.length > 0 && { kind: "unmeasured", names },
   ];
   return differences.filter((one) => one !== false);

@@ -19,12 +19,11 @@ export type Difference =
   | { readonly kind: "left-out"; readonly part: Part; readonly names: readonly string[] }
   /** `planned` is the plan's mix, in percent and split between the read modes. */
   | { readonly kind: "mix"; readonly planned: Mix; readonly raised: readonly Floor[] }
-  | { readonly kind: "no-mix" }
+  | { readonly kind: "no-mix" | "via" | "preload" }
   | { readonly kind: "loop"; readonly planned: Phase["loop"] }
   /** Classes of reads that are sent, but have no serializable form to be compared with. */
   | { readonly kind: "unmeasured"; readonly names: readonly OperationClass[] }
   | { readonly kind: "watchers" | "members"; readonly planned: number }
-  | { readonly kind: "preload" }
   | { readonly kind: "leader"; readonly site: string }
   | { readonly kind: "round-trips"; readonly rttsMs: readonly number[] }
   | { readonly kind: "added-checks"; readonly names: readonly string[] };
@@ -51,6 +50,8 @@ function differenceText(difference: Difference): string {
       return "Used the benchmark's own mix and rate, because no phase of the plan sends requests.";
     case "loop":
       return `Replaced the plan's ${loopText(difference.planned)}.`;
+    case "via":
+      return "Sent the requests to all members, and not only to those that the phase's via names.";
     case "unmeasured":
       return `Counted the operation ${LIST.format(difference.names)} only as load, because it has no serializable form.`;
     case "watchers":
@@ -77,7 +78,7 @@ function leftOutText(part: Part, names: readonly string[]): string {
     fault: "the benchmark injects its own partitions",
     threshold: "the benchmark has its own phases and faults",
     check: "the benchmark does not exercise that",
-    setting: "the benchmark arranges its own runs",
+    setting: "that does not apply to the benchmark's runs",
   };
   return `Left out ${namedText(part, names)} (${reasons[part]}).`;
 }

@@ -217,3 +217,13 @@ test("the majority is not said to have stopped if a stall may have stopped it", 
   Object.assign(linearizable, { disturbed: ["answered"] });
   assert.match(conclude(cluster).advice, /member\. Run again on an idle host/);
 });
+
+test("a place that saves far less than the answer says is quoted too", async () => {
+  const { cluster } = await benchmarkOn({});
+  assert.doesNotMatch(conclude(cluster).findings[0], /it takes/);
+  Object.assign(cluster.byRole[0].linearizable, { p50Ns: 5 * MS });
+  assert.match(
+    conclude(cluster).findings[0],
+    /80\.0 ms if linearizable\. Through the leader, it takes 1\.00 ms and 5\.00 ms/,
+  );
+});
