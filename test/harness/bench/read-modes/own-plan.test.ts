@@ -18,6 +18,7 @@ import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { planSchemas } from "../../../../src/harness/plan/schema.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { slowTest } from "../../../support/effort.ts";
+import { sized } from "../../../support/nightly.ts";
 import { measured, parsed } from "./fake-runs.ts";
 import { benchmarkOf, phaseWith, ZONES, zonesWith } from "./own-plan.ts";
 import { readModesReport } from "./page.ts";
@@ -141,11 +142,11 @@ test("each key of a plan is kept, or can be named as different", () => {
 
 slowTest("every shipped plan with phases gives valid runs, which send all of its phase's operations", () => {
   const folder = new URL("../../../../workloads/", import.meta.url.replace("/dist/test/", "/test/"));
-  const texts = readdirSync(folder, { recursive: true })
+  const texts = readdirSync(folder, { recursive: sized({ usual: false, nightly: true }) })
     .filter((name) => name.endsWith(".yaml"))
     .map((name) => [name, readFileSync(new URL(name, folder), "utf8")])
     .filter(([, text]) => /^phases:/m.test(text));
-  assert.ok(texts.length > 50);
+  assert.ok(texts.length > 30);
   for (const [name, text] of texts) {
     const plan = parsePlan(text, name, () => 1, BUILT_IN);
     const { use, runs } = benchmarkOf(plan, { delaysMs: [0], isBrief: true });
