@@ -1,10 +1,11 @@
 /**
  * Holds the latencies that `faultline run` reports against outside truths (`npm run bench:accuracy`), on Go etcd and on
  * etcd-ts: etcd's own `benchmark` tool, a server with a known delay, a cluster that faultline did not launch, and a
- * freeze of known length. Needs Linux, and Go to build etcd and the tool once.
+ * freeze of known length. Holds those of `bench read-modes` against a program with Go's client. Needs Linux and Go.
  *
- * `--only tool,delay,launched,freeze`, `--rates 200,2000` and `--seconds N` select what is measured and for how long.
- * `--smoke` only verifies that everything runs, and builds nothing. `--json` prints machine-readable results.
+ * `--only tool,delay,launched,freeze,read-modes` and `--stores ts,etcd` select what is measured. `--rates 200,2000` and
+ * `--seconds N` set the load of all parts but the last. `--smoke` only verifies that those run, and builds nothing.
+ * `--json` prints machine-readable results.
  */
 import { parseArgs } from "node:util";
 import { NEWEST_ETCD } from "../../src/harness/model/newest-etcd.ts";
@@ -18,12 +19,13 @@ import {
   type Reading,
   type Store,
 } from "./accuracy/parts.ts";
+import { besideGoClient } from "./accuracy/read-modes.ts";
 import type { Load } from "./accuracy/run.ts";
 import { findTool } from "./generator/etcd-tool.ts";
 import { type Measurement, measurementsJson, measurementsTable, type Target } from "./store/measurements.ts";
 import "../support/no-downloads.ts";
 
-const PARTS = ["tool", "delay", "launched", "freeze"];
+const PARTS = ["tool", "delay", "launched", "freeze", "read-modes"];
 /** Above this rate, two clusters of three members would measure how they share two cores. */
 const THREE_MEMBERS_RATE_MAX = 500;
 
@@ -31,12 +33,13 @@ const { values: flags } = parseArgs({
   options: {
     smoke: { type: "boolean", default: false },
     json: { type: "boolean", default: false },
-    only: { type: "string", default: PARTS.join() },
+    only: { type: "string" },
+    stores: { type: "string" },
     rates: { type: "string" },
     seconds: { type: "string" },
   },
 });
-const parts = flags.only.split(",");
+const parts = flags.only?.split(",") ?? (flags.smoke ? PARTS.slice(0, -1) : PARTS);
 const unknown = parts.find((part) => !PARTS.includes(part));
 if (unknown !== undefined) throw new Error(`--only: unknown part ${unknown} (expected ${PARTS.join()})`);
 const seconds = Number(flags.seconds ?? (flags.smoke ? 2 : 8));
@@ -50,8 +53,11 @@ function log(text: string): void {
   process.stderr.write(`${text}\n`);
 }
 
-const stores: Store[] = [{ target: "ts", program: { kind: "ts" } }];
-if (!flags.smoke) {
+const storeNames = (flags.stores ?? (flags.smoke ? "ts" : "ts,etcd")).split(",");
+if (!storeNames.every((name) => name === "ts" || name === "etcd"))
+  throw new Error("--stores: expected ts, etcd or both");
+const stores: Store[] = storeNames.includes("ts") ? [{ target: "ts", program: { kind: "ts" } }] : [];
+if (storeNames.includes("etcd")) {
   const context = { environment: process.env, log, signal: new AbortController().signal };
   const etcd = await findGoEtcd({ kind: "version", version: NEWEST_ETCD }, context);
   stores.unshift({ target: `etcd@${NEWEST_ETCD}`, program: { kind: "etcd", ...etcd } });
@@ -89,6 +95,14 @@ if (parts.includes("freeze"))
       await atEachRate(`p99 with a frozen ${frozen}`, store.target, { kind: "within", value: 0.05 }, (load) =>
         acrossFreeze(store, load, frozen),
       );
+if (parts.includes("read-modes"))
+  for (const store of stores)
+    for (const [name, { ours, truth }] of await besideGoClient(store.target)) {
+      // A tenth or 0.3 ms, whichever is more.
+      const target = { kind: "within", value: Math.max(0.1, 0.3 / truth) } as const;
+      const section = `p50 of bench read-modes beside Go's client, ${store.target}`;
+      measurements.push({ section, name, unit: "ms", ours, theirs: truth, target });
+    }
 
 if (flags.json)
   console.log(JSON.stringify({ node: process.version, figures: measurementsJson(measurements) }, null, 2));
