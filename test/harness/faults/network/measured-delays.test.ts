@@ -12,9 +12,22 @@ test("a round trip is the median difference between batches with and without its
   const delayedMs = [30, 3.234, 2.1, 2.3, 1.5];
   const undelayedMs = [3, 2, 1, 1, 1];
   const batch = async () => (placed.size > 0 ? delayedMs : undelayedMs).shift() ?? null;
-  assert.equal(await addedMs(TOXICS, proxy, batch), 1.23);
-  assert.equal(await addedMs(TOXICS, proxy, batch), null);
+  assert.equal(await addedMs(1.2, TOXICS, proxy, batch), 1.23);
+  assert.equal(await addedMs(1.2, TOXICS, proxy, batch), null);
   assert.equal(placed.size, 0);
+});
+
+test("an undelayed probe follows as long an idle time as a delayed one, within a limit", async () => {
+  const proxy = { addToxic: async () => undefined, removeToxic: async () => undefined };
+  for (const [requestedMs, expectedMs] of [
+    [0.4, 0],
+    [10.5, 10],
+    [300, 20],
+  ]) {
+    const pausesMs: number[] = [];
+    await addedMs(requestedMs, TOXICS, proxy, async (pauseMs) => pausesMs.push(pauseMs));
+    assert.deepEqual(pausesMs.slice(0, 2), [0, expectedMs]);
+  }
 });
 
 test("a fault warns with the measured delay if the proxy held all data for far too long", async () => {
