@@ -32,7 +32,7 @@ export const SHAPES: Record<string, readonly [{ path: string }, (request) => boo
   update: [KV.Txn, (r) => r.compare.length > 0 && `${kinds(r.success)}` === "requestPut", "kubernetes"],
   remove: [KV.Txn, (r) => `${kinds(r.success)}` === "requestDeleteRange", "kubernetes"],
   range: [KV.Range, (r) => isCurrent(r) && isRange(r) && r.limit === 0 && !r.countOnly, "api"],
-  "range-serializable": [KV.Range, (r) => r.serializable && isRange(r), "api"],
+  "range-serializable": [KV.Range, (r) => r.serializable && isRange(r), "quickstart"],
   // The server applies this one only to the first request of a connection.
   connect: [KV.Range, (r) => isCurrent(r) && !isRange(r), "locks"],
   "look-back": [KV.Txn, (r) => writes(r).length > 0 && r.success.some((op) => op.request.value.revision > 0), "locks"],
@@ -65,6 +65,11 @@ export const SHAPES: Record<string, readonly [{ path: string }, (request) => boo
   observe: [Election.Observe, any, "api"],
   resign: [Election.Resign, any, "api"],
   compaction: [KV.Compact, any, "kubernetes"],
+};
+
+/** The `--set` with which its plan sends a shape that no mix of the suite has. */
+export const ADDED_LOAD: Readonly<Record<string, string>> = {
+  "range-serializable": "phases.steady.mix.range-serializable=5",
 };
 
 /** Every breakage. An event is not a request, so it can only be withheld. */

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { type CommandResult, faultline } from "../../support/faultline.ts";
 import { temporaryFolder } from "../../support/resources.ts";
 import { AILMENTS, type Ailment } from "./ailments.ts";
-import { type Breakage, SHAPES } from "./breakages.ts";
+import { ADDED_LOAD, type Breakage, SHAPES } from "./breakages.ts";
 
 export function nameOf(breakage: Breakage | Ailment): string {
   return typeof breakage === "string" ? breakage : `${breakage.shape} ${breakage.how} ${breakage.from}`;
@@ -31,7 +31,9 @@ export async function runOnBroken(breakage: Breakage | Ailment, ...flags: readon
   try {
     writeBrokenPackage(folder, breakage);
     const plan = planOf(breakage);
-    return await faultline("run", plan, "--target", `ts=${folder}`, "--out", join(folder, "reports"), ...flags);
+    const added = typeof breakage === "string" ? undefined : ADDED_LOAD[breakage.shape];
+    const all = added === undefined ? flags : ["--set", added, ...flags];
+    return await faultline("run", plan, "--target", `ts=${folder}`, "--out", join(folder, "reports"), ...all);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
