@@ -180,7 +180,7 @@ function lagFindings(places: readonly Place[], noun: Noun): readonly string[] {
   if (!reads?.staleNs) return [];
   if (hasMark(reads, "stale")) return ["A stall prevented measuring how far a healthy member falls behind."];
   return [
-    `A healthy member was up to ${formatRoughDuration(reads.staleNs)} behind, so a serializable ${noun} can miss a write that recent.`,
+    `In the healthy cluster, serializable ${noun}s were up to ${formatRoughDuration(reads.staleNs)} behind, so one can miss a write that recent.`,
   ];
 }
 

@@ -18,7 +18,7 @@ import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { planSchemas } from "../../../../src/harness/plan/schema.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { slowTest } from "../../../support/effort.ts";
-import { sized } from "../../../support/nightly.ts";
+import { HAS_NIGHTLY_CASES } from "../../../support/nightly.ts";
 import { measured, parsed } from "./fake-runs.ts";
 import { benchmarkOf, phaseWith, ZONES, zonesWith } from "./own-plan.ts";
 import { readModesReport } from "./page.ts";
@@ -142,7 +142,7 @@ test("each key of a plan is kept, or can be named as different", () => {
 
 slowTest("every shipped plan with phases gives valid runs, which send all of its phase's operations", () => {
   const folder = new URL("../../../../workloads/", import.meta.url.replace("/dist/test/", "/test/"));
-  const texts = readdirSync(folder, { recursive: sized({ usual: false, nightly: true }) })
+  const texts = readdirSync(folder, { recursive: HAS_NIGHTLY_CASES })
     .filter((name) => name.endsWith(".yaml"))
     .map((name) => [name, readFileSync(new URL(name, folder), "utf8")])
     .filter(([, text]) => /^phases:/m.test(text));
