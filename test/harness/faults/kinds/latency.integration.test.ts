@@ -50,25 +50,25 @@ test("latency toxics are placed on exactly the selected links", { timeout }, asy
   };
   const all = await toxicsFor({});
   assert.equal(all.length, 12, "six ordered pairs, each with an upstream and a downstream toxic");
-  assert.ok(all.every((each) => /^peer-n\d-n\d (up|down)stream latency$/.test(each)));
+  assert.ok(all.every((each) => /^peer-n\d-n\d (up|down)stream precise_latency$/.test(each)));
   assert.deepEqual(await toxicsFor({ member: "leader", direction: "out" }), [
-    "peer-n1-n2 downstream latency",
-    "peer-n2-n1 upstream latency",
-    "peer-n2-n3 upstream latency",
-    "peer-n3-n2 downstream latency",
+    "peer-n1-n2 downstream precise_latency",
+    "peer-n2-n1 upstream precise_latency",
+    "peer-n2-n3 upstream precise_latency",
+    "peer-n3-n2 downstream precise_latency",
   ]);
   assert.deepEqual(await toxicsFor({ member: "leader", direction: "in" }), [
-    "peer-n1-n2 upstream latency",
-    "peer-n2-n1 downstream latency",
-    "peer-n2-n3 downstream latency",
-    "peer-n3-n2 upstream latency",
+    "peer-n1-n2 upstream precise_latency",
+    "peer-n2-n1 downstream precise_latency",
+    "peer-n2-n3 downstream precise_latency",
+    "peer-n3-n2 upstream precise_latency",
   ]);
   assert.equal((await toxicsFor({ member: "leader" })).length, 8);
   assert.deepEqual(await toxicsFor({ between: "clients", member: "leader", kilobytesPerSecond: 9 }), [
     "client-n2 downstream bandwidth",
-    "client-n2 downstream latency",
+    "client-n2 downstream precise_latency",
     "client-n2 upstream bandwidth",
-    "client-n2 upstream latency",
+    "client-n2 upstream precise_latency",
   ]);
   assert.equal((await toxicsFor({ between: "clients" })).length, 6);
 });
