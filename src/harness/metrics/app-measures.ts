@@ -55,7 +55,7 @@ const OF_ERRORS = {
     "unseen-calls": (scope: Scope) => missingCallsText(among(scope, mayHideErrors)),
   },
 } as const;
-const NO_CALL = "no call of the application ended in a success or an error";
+const NO_CALL = "no call of the application ended in a success or an error in this interval";
 const LONGEST = { unit: "ns", aggregation: "maximum", overRuns: "worst", isWait: true } as const;
 
 export const APP_MEASURES: Readonly<Record<AppMeasureName, Measure>> = {

@@ -10,6 +10,8 @@ import { FAILING_PAUSE_NS } from "./waits.ts";
 const BACKOFF_MIN_NS = 3e9;
 /** The factor by which gRPC's backoff grows with each refusal. */
 const BACKOFF_GROWTH = 1.6;
+/** A backoff that doubles is about as long as its series so far. That of faultline's client stays below this. */
+const DOUBLED_BACKOFF_MAX_NS = 3.5e9;
 
 /** A connection whose member has yet to send its first frame. */
 interface Handshake {
@@ -50,11 +52,13 @@ export class Dials {
   failed(connection: object, atNs: number, isRefused: boolean): void {
     const dialNs = this.#handshakes.get(connection)?.startNs ?? atNs;
     if (isRefused) {
-      if (this.#backoff !== null && dialNs > this.#backoff.dueNs) this.#endBackoff(dialNs);
+      // A dial that comes later than expected continues the series, because one call may have waited all along.
+      if (this.#backoff !== null && dialNs - this.#backoff.dueNs > FAILING_PAUSE_NS) this.#endBackoff(dialNs);
       const pauseNs = dialNs - this.#refusedNs;
       this.#backoff ??= { startNs: dialNs, dueNs: dialNs + BACKOFF_MIN_NS };
-      const nextNs = atNs + (pauseNs <= FAILING_PAUSE_NS ? BACKOFF_GROWTH * Math.max(0, pauseNs) : 0);
-      this.#backoff.dueNs = Math.max(this.#backoff.dueNs, nextNs);
+      const grownNs = pauseNs <= FAILING_PAUSE_NS ? BACKOFF_GROWTH * pauseNs : 0;
+      const doubledNs = Math.min(atNs - this.#backoff.startNs, DOUBLED_BACKOFF_MAX_NS);
+      this.#backoff.dueNs = Math.max(this.#backoff.dueNs, atNs + Math.max(grownNs, doubledNs));
       this.#refusedNs = atNs;
     }
     this.#endHandshake(connection, atNs, true);

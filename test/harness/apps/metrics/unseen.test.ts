@@ -177,6 +177,9 @@ test("a test's client is unseen from a refused dial until the next is due, unles
     { once: 3, backingOff: 13, givenUp: 13.4, twice: 3, movedOn: null, withAnother: null },
   );
   equal(verdicts(refused([12], 12.5), "run.call-errors < 1%"), "inconclusive");
+  // Three members are dialed close together, so the pause since the last refusal says little about the backoff.
+  const rounds = [12, 12.5, 13.5, 16.5, 19.5, 22.5].flatMap((at) => [at, at + 0.1, at + 0.2]);
+  equal(verdicts(refused(rounds, 50), "run.call-max < 13.5s", "run.call-max < 15s"), "inconclusive met");
 });
 
 test("a test's call may wait for a dial that a member leaves unanswered, even beside another connection", () => {
