@@ -61,8 +61,18 @@ export class Acknowledgements {
     }
   }
 
-  /** The time from the acknowledgement of the first write to its key that a read missed to its start, or 0. */
-  valueAgeNs(read: number): number {
+  /**
+   * For each successful read, the time from the acknowledgement of the first write that it missed to its start, or 0.
+   * For a get that is a write to its key, and for a range one to any of its keys, be it a creation or a deletion.
+   */
+  agesNs(reads: Rows): Float64Array {
+    const isRange = (read: number): boolean => this.#operations.details(read)?.range !== undefined;
+    const ofRanges = this.#rangeAgesNs(reads.filter(isRange));
+    let next = 0;
+    return Float64Array.from(reads, (read) => (isRange(read) ? (ofRanges[next++] as number) : this.#valueAgeNs(read)));
+  }
+
+  #valueAgeNs(read: number): number {
     const { endNs, revision } = this.#columns;
     const startNs = this.#operations.startNs.get(read);
     const writes = this.#writes.get(this.#keyOf(read)) ?? [];
@@ -73,8 +83,7 @@ export class Acknowledgements {
     return isAbsentAgain ? 0 : startNs - endNs.get(writes[seen] as number);
   }
 
-  /** The same for reads of ranges, and the first write to any of their keys, be it a creation or a deletion. */
-  rangeAgesNs(reads: Rows): Float64Array {
+  #rangeAgesNs(reads: Rows): Float64Array {
     const { endNs, revision } = this.#columns;
     const ranges = Array.from(reads, (read): RangeRead => {
       const range = this.#operations.details(read)?.range;

@@ -49,9 +49,6 @@ export function staleness(records: Operations | readonly OperationRecord[], epoc
   );
   const behindNs = new Float64Array(reads.length);
   const revisions = new Float64Array(reads.length);
-  const agesNs = new Float64Array(reads.length);
-  /** The positions in `reads` of the ranges at an old revision. */
-  const ranges: number[] = [];
   let known = 0;
   for (let i = 0; i < reads.length; i++) {
     const [calledNs, returned] = [startNs.get(reads[i] as number), revision.get(reads[i] as number)];
@@ -60,11 +57,12 @@ export function staleness(records: Operations | readonly OperationRecord[], epoc
     if (newest <= returned) continue;
     revisions[i] = newest - returned;
     behindNs[i] = calledNs - (rises.atNs[partitionPoint(rises.revisions, (each) => each <= returned)] as number);
-    if (operations.details(reads[i] as number)?.range !== undefined) ranges.push(i);
-    else agesNs[i] = acknowledgements.valueAgeNs(reads[i] as number);
   }
-  const rangeAgesNs = acknowledgements.rangeAgesNs(Int32Array.from(ranges, (i) => reads[i] as number));
-  for (const [at, i] of ranges.entries()) agesNs[i] = rangeAgesNs[at] as number;
+  // Only a read at an old revision can have missed a write.
+  const stale = rowsWhere(reads.length, (i) => revisions[i] !== 0);
+  const staleAgesNs = acknowledgements.agesNs(stale.map((i) => reads[i] as number));
+  const agesNs = new Float64Array(reads.length);
+  for (const [at, i] of stale.entries()) agesNs[i] = staleAgesNs[at] as number;
   if (!epoch.isLast) epoch.carry(acknowledgements.carried(reads, epoch.untilNs));
   return { operations, reads, behindNs, revisions, agesNs };
 }

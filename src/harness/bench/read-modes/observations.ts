@@ -31,7 +31,7 @@ export interface Observation {
   readonly ageNs: number | null;
   /** When the attempt succeeded, failed or timed out. */
   readonly endNs: number;
-  /** Whether a read missed an acknowledged write to its own key. Null for a failed read, and for a watch. */
+  /** Whether a read missed an acknowledged write to a key that it read. Null for a failed read, and for a watch. */
   readonly isOutdated: boolean | null;
   /** Set if it only shows when a pause began or ended, or only an age, and counts for no other figure. */
   readonly onlyFor?: "pause" | "age";
@@ -96,6 +96,9 @@ export function observationsOf(history: RunHistory, fromNs: number, deadlineNs: 
     operations.length,
     (row) => operations.intendedNs.get(row) >= fromNs && isMeasured(operations, row),
   );
+  const reads = rows.filter((row) => operations.isGet(row) && operations.isOk(row));
+  const valueAgesNs = acknowledgements.agesNs(reads);
+  const outdated = new Set(reads.filter((_, i) => valueAgesNs[i] !== 0));
   return [...rows].flatMap((row): Observation | Observation[] => {
     const startNs = operations.startNs.get(row);
     const atNs = latencyStartNs(operations, row);
@@ -112,7 +115,7 @@ export function observationsOf(history: RunHistory, fromNs: number, deadlineNs: 
         latencyNs: isOk ? operations.endNs.get(row) - atNs : null,
         ageNs: isOk ? ageOf(revision, startNs) : null,
         endNs: operations.endNs.get(row),
-        isOutdated: isOk ? acknowledgements.valueAgeNs(row) > 0 : null,
+        isOutdated: isOk ? outdated.has(row) : null,
       };
     if (!isOk) return silenceAfter(row, atNs);
     return watchers.flatMap(({ member, events }): Observation | Observation[] => {

@@ -228,3 +228,26 @@ test("the plan's watchers, cancelled requests, new connections and writes that c
     [["watch", 9]],
   );
 });
+
+test("a list has an old value if it missed a write to any of its keys, and not only to the one that is recorded", () => {
+  const operations = new Operations();
+  const list = (to: string) => [
+    { kind: "get", key: "a", serializable: true, form: "range" },
+    { kind: "get", revision: 1, kv: null, range: { from: "a", to, count: 0, digest: 0 } },
+  ];
+  const put = [
+    { kind: "put", key: "b", value: "v" },
+    { kind: "put", revision: 2 },
+  ];
+  for (const [id, [request, response]] of [put, list("c"), list("b")].entries()) {
+    const record = { type: "operation", id, client: 0, member: "n1", phase: STEADY_PHASE, request };
+    const times = { intendedNs: 10 * id, startNs: 10 * id, endNs: 10 * id + 5 };
+    operations.add({ ...record, ...times, outcome: { kind: "ok", response } });
+  }
+  const header = { members: ["n1"], initialRevision: 1 };
+  const observations = observationsOf({ operations, watchEvents: new WatchEvents(operations.texts), header }, 0, 1e9);
+  assert.deepEqual(
+    observations.filter(({ isList }) => isList).map(({ isOutdated }) => isOutdated),
+    [true, false],
+  );
+});
