@@ -51,7 +51,7 @@ export function isMeasuredAlike(metric: string, a: MeasuredRun, b: MeasuredRun):
   return first.latencyRevision === second.latencyRevision || !runs.some((run) => isOpenLoopLatency(metric, run));
 }
 
-/** If only one of two runs had precise timers for all delays, the other, provided that this made its delays longer. */
+/** The run whose delays had the late timers of an earlier release, if the other run is from a later release. */
 export function runWithLateDelays(a: MeasuredRun, b: MeasuredRun): MeasuredRun | undefined {
   const [earlier, other] = [a, b].filter(({ samples }) => samples.environment.delayRevision === undefined);
   return earlier !== undefined && other === undefined && hadLateTimers(earlier.plan) ? earlier : undefined;
