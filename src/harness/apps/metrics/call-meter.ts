@@ -305,7 +305,7 @@ export class CallMeter implements CallObserver {
     if (call.needsLeader) this.#leaderOutages.ended(atNs, result);
     else if (result === "ok") this.#lastLocalSuccessNs = atNs;
     this.gaps.ended(call, atNs, result);
-    if (result === "ok") this.#dials?.succeeded(atNs);
+    if (result === "ok") this.#dials?.succeeded(atNs, this.#hasProbed);
   }
 
   #disconnect(connection: Connection, by: "instance" | "other"): void {

@@ -72,12 +72,19 @@ export class Dials {
     if (atNs - late.endNs <= RECONNECTION_NS) this.#report(late, late.endNs, true);
   }
 
-  /** A call that waited for a handshake until now may have reached its deadline, and made way for this one. */
-  succeeded(atNs: number): void {
+  /**
+   * A call that waited for a handshake until now may have reached its deadline, and made way for this one. A client
+   * that `announces` its held calls would have said so, and from now on it dials in the background.
+   */
+  succeeded(atNs: number, announces: boolean): void {
     for (const handshake of this.#handshakes.values()) {
-      if (!handshake.isBypassed) this.#report(handshake, atNs, true);
+      if (handshake.isBypassed) continue;
       handshake.isBypassed = true;
+      const { startNs, cause } = handshake;
+      if (announces) this.#unseen.add({ startNs, endNs: atNs, cause, mayHaveFailed: false, isResumed: true });
+      else this.#report(handshake, atNs, true);
     }
+    if (announces) this.#handshakes.clear();
   }
 
   stop(atNs: number): void {

@@ -38,7 +38,7 @@ export class UnseenTimes {
     if (last === undefined || (!continues && this.all.length < TIMES_MAX)) this.all.push(time);
     else
       this.all[this.all.length - 1] = {
-        cause: time.cause,
+        ...time,
         startNs: Math.min(last.startNs, time.startNs),
         endNs: Math.max(last.endNs, time.endNs),
         mayHaveFailed: last.mayHaveFailed || time.mayHaveFailed,

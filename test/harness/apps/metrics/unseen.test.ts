@@ -207,6 +207,22 @@ test("a test's call may wait for a dial that a member leaves unanswered, even be
   equal(verdicts(inBackground, ...limits), "met met met");
 });
 
+test("a client that announces its held calls hides no errors in a first dial that a frozen member leaves open", () => {
+  const connecting = (role: string) =>
+    runTest((script) => {
+      let frozen: ConnectionObserver;
+      lose(script, 10).at(12, (meter) => {
+        frozen = meter.connect("n2");
+        frozen.reached("handshake");
+      });
+      script.dial(12.01, "grpc").call(12.02, 0.01, "answered", { role }).call(12.3, 0.01);
+      script.at(16, () => frozen.reached("grpc")).at(16.1, () => frozen.beginCall(null)("answered"));
+    });
+  const limits = ["run.call-errors < 1%", "run.call-outage < 200ms", "run.call-outage < 1s"];
+  equal(verdicts(connecting("leader-probe"), ...limits), "met inconclusive met");
+  equal(verdicts(connecting("probe"), "run.call-errors < 1%"), "inconclusive");
+});
+
 test("a test's client that only watches has no unseen calls, but one that never connected has no worst case", () => {
   const records = [{ app: "w", instance: "w-n1", kind: "watch-opened", atNs: 0, watch: 1, key: "k", rangeEnd: "" }];
   const write = (script: CallScript) =>
