@@ -156,10 +156,11 @@ class Ending {
 
   async stop(): Promise<void> {
     const rejection = await this.#end("stop");
-    if (rejection === null || this.#isResultRead) return;
-    this.#results.noteRejection(rejection);
+    if (this.#isResultRead) return;
+    if (rejection !== null) this.#results.noteRejection(rejection);
+    // What was recorded since the first `stop` may still be on its way into the report.
     await this.#held.stop();
-    throw rejection;
+    if (rejection !== null) throw rejection;
   }
 
   async report(): Promise<RunResult> {

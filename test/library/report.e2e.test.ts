@@ -67,6 +67,10 @@ test("a failed test fails the report, which has its error and its events at thei
 
 test("a report covers only the cluster until a test records its result, which it can also do after stop", async (t) => {
   const cluster = await launch(t, { report: true });
+  await cluster.stop();
+  cluster.recordEvent("between two stops");
+  await cluster.stop();
+  assertShows(pageOf(cluster), "between two stops");
   const alone = await cluster.report();
   assert.equal(alone.status, "PASS");
   const withoutTest = passedTestsText({ notes: [] });
