@@ -92,10 +92,10 @@ async function readModes(options: Options, line: CommandLine<typeof OPTIONS>): P
       : await loadPlanFile(planFile, { ...plugins, runtime, proxy, set, target: options.targets?.[0] ?? null });
   const { plan, registry } = loaded ?? { plan: null, registry: plugins.registry };
   const targets = options.targets ?? (plan === null ? DEFAULT_TARGETS : [formatTarget(plan.target, registry.targets)]);
-  for (const target of targets) readLaunchedTarget(target, registry.targets, "faultline: --target");
+  const launched = targets.map((target) => readLaunchedTarget(target, registry.targets, "faultline: --target"));
   const members = options.members ?? (plan === null ? DEFAULT_MEMBERS : [plan.members]);
   const delaysMs = options.delays ?? (plan?.topology === undefined ? DEFAULT_DELAYS_MS : []);
-  const workload = plan === null ? defaultWorkloadIn(runtime, proxy) : workloadOf(plan, registry);
+  const workload = plan === null ? defaultWorkloadIn(runtime, proxy) : workloadOf(plan, registry, launched);
   const planned = withinBudget({ targets, members, delaysMs, workload }, budget);
   const config: BenchmarkConfig =
     rate === undefined ? { ...planned, probe: workload.isPlanRate ? "warn" : "lower" } : atRate(planned, rate, 0);

@@ -1,6 +1,7 @@
 /** What the read-modes benchmark takes from a user's plan, and what it uses without one. */
 import { keysPerRange, preloadMs } from "../../model/data-set.ts";
 import { isIdle, type KeySpace, type Phase, type Plan, type ProxyChoice, type Runtime } from "../../model/plan.ts";
+import { type HasTraits, offers } from "../../model/store-traits.ts";
 import { siteOf, type Topology } from "../../model/topology.ts";
 import { effectiveSettings } from "../../plan/effective-settings.ts";
 import { planText } from "../../plan/plan.ts";
@@ -69,7 +70,7 @@ const KEPT_KEYS = [
 ];
 
 /** The plan's cluster, keys, clients and watchers, with the load of `loadPhaseOf`. */
-export function workloadOf(plan: Plan, registry: Registry): Workload {
+export function workloadOf(plan: Plan, registry: Registry, targets: readonly HasTraits[] = [plan.target]): Workload {
   const written = readPlanText(planText(plan, registry), plan.name).value as WrittenPlan;
   const phase = loadPhaseOf(plan);
   const loop = phase?.loop.kind === "open" ? phase.loop : undefined;
@@ -77,7 +78,8 @@ export function workloadOf(plan: Plan, registry: Registry): Workload {
   const { plainWatcher = false, watchersPerMember: planned } = plan.clients;
   const watchersPerMember = Math.min(Math.max(0, planned - Number(plainWatcher)), WATCHERS_MAX - 1);
   // A leader that an election chooses could not be isolated last, and would change the result from run to run.
-  const leader = plan.topology && (plan.topology.leader ?? siteOf(plan.topology, "n1"));
+  const canMoveLeader = targets.every((target) => offers(target, ["maintenance.move-leader"]));
+  const leader = plan.topology?.leader ?? (plan.topology && canMoveLeader ? siteOf(plan.topology, "n1") : undefined);
   return {
     settings: {
       ...Object.fromEntries(KEPT_KEYS.map((key) => [key, written[key]])),

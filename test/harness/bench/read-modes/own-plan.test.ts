@@ -10,6 +10,7 @@ import { probePlanOf, STEADY_PHASE } from "../../../../src/harness/bench/read-mo
 import { differenceTexts, mixText } from "../../../../src/harness/bench/read-modes/plan-use.ts";
 import { probeSteps } from "../../../../src/harness/bench/read-modes/probe.ts";
 import { probeMs, totalMs } from "../../../../src/harness/bench/read-modes/time.ts";
+import { workloadOf } from "../../../../src/harness/bench/read-modes/workload.ts";
 import { Operations } from "../../../../src/harness/history/operations.ts";
 import { WatchEvents } from "../../../../src/harness/history/watch-events.ts";
 import { CANCELLED_REASON } from "../../../../src/harness/model/history.ts";
@@ -172,6 +173,14 @@ test("the leader's site is cut off last, and the result says who led at each cut
     ],
   );
   assert.match(conclude(cluster).advice, /Allow for a pause when the leader is cut off/);
+});
+
+test("the leader is left to the election if the plan names none, and one of the stores cannot move it", () => {
+  const plan = parsed({ ...ZONES, topology: { ...ZONES.topology, leader: undefined } });
+  const lacking = { traits: { profile: "etcd", deviations: [], lacks: ["maintenance.move-leader"] } };
+  const { use, runs } = benchmarkOf(plan, { workload: workloadOf(plan, BUILT_IN, [plan.target, lacking]) });
+  assert.deepEqual([runs[0].topology.leader, use.differences], [undefined, []]);
+  assert.equal(benchmarkOf(plan).runs[0].topology.leader, "a");
 });
 
 test("lists have figures of their own, which the answer quotes only if they can be trusted", async () => {
