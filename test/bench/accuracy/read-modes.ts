@@ -1,4 +1,4 @@
-/** Holds the medians of `bench read-modes` against those of read-modes.go, which sends the same load with Go's client. */
+/** Holds the medians of `bench read-modes` against read-modes.go, which sends the same load with Go's client. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { join } from "node:path";
