@@ -133,11 +133,12 @@ export function ageChart(cluster: ClusterResult): Chart | null {
       },
     ],
   };
-  const { minority } = sidesOf(partition);
+  const { minority, majority } = sidesOf(partition);
+  const noWrites = majority.hasQuorum ? "" : " Neither side had a quorum, so no write succeeded and no data aged.";
   const isDisturbed = ACCESS_MODES.some((mode) => hasMark(minority[mode], "stale"));
   const remark = isDisturbed ? " The host was stalled or overloaded meanwhile." : "";
   const size = plural(cluster.members, "member");
-  const caption = `${size}. Through ${placeText(minority)}, cut off for ${formatRoughDuration(durationNs)} (shaded).${remark}`;
+  const caption = `${size}. Through ${placeText(minority)}, cut off for ${formatRoughDuration(durationNs)} (shaded).${noWrites}${remark}`;
   return { title: cluster.target, caption, spec };
 }
 

@@ -66,6 +66,10 @@ const METHOD: readonly Fact[] = [
     "availability",
     "The share of reads that were served, or of acknowledged writes that were delivered, within the timeout. A pause is the longest wait for any success, or for any event while writes were sent. It comes from one partition, and election timeouts are random. Errors that a partition explains are measured, but do not fail the benchmark.",
   ],
+  [
+    "partitions",
+    "Shares and counts leave out the requests of the last timeout before the heal, which the heal may have served, and on a side without a quorum those of the first second. Of two sites only one is isolated, because isolating the other cuts the same links.",
+  ],
   ["staleness", MEASURES.staleness.definition],
   ["old values", MEASURES.outdated.definition],
   ["CPU", "Summed over all members, at the highest throughput."],

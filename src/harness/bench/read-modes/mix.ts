@@ -21,6 +21,10 @@ export function percentOf(mix: Mix, classes: readonly OperationClass[]): number 
   return sum(classes.map((name) => mix[name] ?? 0));
 }
 
+export function hasDeletes(mix: Mix): boolean {
+  return WRITE_CLASSES.some((name) => OPERATIONS[name].request === "delete" && name in mix);
+}
+
 /** The weights as percentages, with each kind of read split equally between its two modes. */
 export function splitMix(weights: Mix): Mix {
   const total = percentOf(weights, OPERATION_CLASSES);
@@ -33,10 +37,10 @@ export function splitMix(weights: Mix): Mix {
 
 /** Raises the writes and the gets of a split mix to their floors, at the expense of all other classes. */
 export function withFloors(mix: Mix): { readonly mix: Mix; readonly raised: readonly Floor[] } {
-  // Deletes alone would soon leave no key to change.
-  const createsKeys = WRITE_CLASSES.some((name) => OPERATIONS[name].request === "put" && name in mix);
+  // Deletes do not count, because they find a key to change only as often as other writes create one.
+  const creating = WRITE_CLASSES.filter((name) => OPERATIONS[name].request === "put" && name in mix);
   const classes: Record<Floor, readonly OperationClass[]> = {
-    writes: createsKeys ? WRITE_CLASSES : ["put"],
+    writes: creating.length > 0 ? creating : ["put"],
     gets: readClasses("get"),
   };
   const plannedOf = (floor: Floor): number => percentOf(mix, classes[floor]);

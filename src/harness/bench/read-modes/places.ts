@@ -117,9 +117,13 @@ export function ofLists(places: readonly Place[]): readonly Place[] {
   return places.flatMap((place) => (place.lists === undefined ? [] : { ...place, ...place.lists }));
 }
 
-/** The first partition that left the leader without a quorum, or else the first of all. */
+/**
+ * The partition that stands for all, if possible one that cut the leader off. One that left no quorum comes last,
+ * because no write succeeds in it, and so no data ages.
+ */
 export function mainPartition({ partitions }: Places): Partition | undefined {
-  return partitions.find((partition) => sidesOf(partition).minority.hasLeader) ?? partitions[0];
+  const withQuorum = partitions.filter((partition) => sidesOf(partition).majority.hasQuorum);
+  return withQuorum.find((partition) => sidesOf(partition).minority.hasLeader) ?? withQuorum[0] ?? partitions[0];
 }
 
 /** An isolated site may hold most members. After an even split, `majority` has no quorum either. */

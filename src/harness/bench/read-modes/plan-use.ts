@@ -2,7 +2,7 @@
 import { formatCount, formatPercent, plural } from "../../model/format.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass, readClasses } from "../../model/operations.ts";
 import type { Phase } from "../../model/plan.ts";
-import { FLOOR_PERCENTS, type Floor, type Mix, percentOf } from "./mix.ts";
+import { FLOOR_PERCENTS, type Floor, hasDeletes, type Mix, percentOf } from "./mix.ts";
 import type { Workload } from "./workload.ts";
 
 /** Stored in read-modes.json, so its names are fixed. */
@@ -41,9 +41,8 @@ function differenceText(difference: Difference): string {
       return leftOutText(difference.part, difference.names);
     case "mix": {
       const floors = difference.raised.map((floor) => `${floor} to ${FLOOR_PERCENTS[floor]} %`);
-      const deletes =
-        difference.raised.includes("writes") && ("delete" in difference.planned || "remove" in difference.planned);
-      const rule = deletes ? " Deletes count as writes only beside a write that creates keys." : "";
+      const deletes = difference.raised.includes("writes") && hasDeletes(difference.planned);
+      const rule = deletes ? " Deletes do not count towards that share, because they create no keys." : "";
       return `Raised the ${floors.join(" and the ")}, the least that the benchmark needs. The plan has ${mixText(difference.planned)}.${rule}`;
     }
     case "no-mix":
@@ -97,7 +96,8 @@ function loopText(loop: Phase["loop"]): string {
 
 /** For example "55 % gets, 40 % lists of 50 keys, 5 % puts". The two modes of a read count together. */
 export function mixText(mix: Mix, keysPerList?: number): string {
-  const lists = keysPerList === undefined ? "lists" : `lists of ${plural(keysPerList, "key")}`;
+  const bound = hasDeletes(mix) ? "up to " : "";
+  const lists = keysPerList === undefined ? "lists" : `lists of ${bound}${plural(keysPerList, "key")}`;
   const others = OPERATION_CLASSES.filter((name) => OPERATIONS[name].read === null);
   const groups: readonly (readonly [string, readonly OperationClass[]])[] = [
     ["gets", readClasses("get")],

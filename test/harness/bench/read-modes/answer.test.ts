@@ -90,6 +90,16 @@ test("a stall in a partition leaves the answer, but its pause is not quoted", as
   assert.match(ageChart(cluster).caption, /stalled/);
 });
 
+test("the chart of staleness shows a partition that left a quorum, or says why no data aged", async () => {
+  const { cluster } = await benchmarkOn({});
+  const [ofLeader, ofFollower] = cluster.partitions;
+  const split = { ...ofLeader, others: { ...ofLeader.others, hasQuorum: false } };
+  const captionWith = (...partitions) => ageChart({ ...cluster, partitions }).caption;
+  assert.equal(captionWith(split, ofFollower), captionWith(ofFollower));
+  assert.match(captionWith(split), /Neither side had a quorum/);
+  assert.doesNotMatch(captionWith(ofFollower), /Neither side/);
+});
+
 test("the measured round trip stands beside the requested one, with one warning if it is far off", async () => {
   const documentWith = async (extraRttMs: number) =>
     readModesDocument(await measured({ delaysMs: [0.25, 0.6] }, [], { extraRttMs }), "faultline bench", "out");

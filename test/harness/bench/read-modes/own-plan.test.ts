@@ -74,6 +74,7 @@ test("only a mix below a floor is changed, and that is named", () => {
     [{ "get-linearizable": 1, range: 9 }, "10 % gets, 85 % lists, 5 % puts", "writes,gets"],
     [{ put: 2, delete: 1, range: 0 }, "10 % gets, 60 % puts, 30 % deletes", "gets"],
     [{ "get-linearizable": 4, delete: 1 }, "76 % gets, 5 % puts, 19 % deletes", "writes"],
+    [{ "get-linearizable": 800, delete: 200, put: 1 }, "76 % gets, 5 % puts, 19 % deletes", "writes"],
   ]) {
     const { use, runs } = zonesWith({ phases: [phaseWith(mix)] });
     assert.deepEqual([mixText(steadyOf(runs[0]).mix), use.differences[0]?.raised.join()], [sent, raised]);
@@ -81,6 +82,7 @@ test("only a mix below a floor is changed, and that is named", () => {
   assert.deepEqual(textsWith({ phases: [phaseWith({ range: 1 })] }), [
     "Raised the writes to 5 % and the gets to 10 %, the least that the benchmark needs. The plan has 100 % lists.",
   ]);
+  assert.equal(mixText({ range: 90, remove: 10 }, 20), "90 % lists of up to 20 keys, 10 % removes");
 });
 
 test("whatever else a plan holds is named", () => {
