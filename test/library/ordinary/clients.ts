@@ -44,7 +44,9 @@ export function ownClient(endpoints: readonly string[]): Client {
 export function npmEtcd3(endpoints: readonly string[]): Client {
   // Only `require` searches NODE_PATH.
   const require = createRequire(import.meta.url);
+  // biome-ignore lint/correctness/noUnresolvedImports: the night installs this package outside the project.
   const { Etcd3 } = require("etcd3");
+  // biome-ignore lint/correctness/noUnresolvedImports: the night installs this package outside the project.
   const { isBrokenCircuitError } = require("cockatiel");
   const etcd = new Etcd3({
     hosts: [...endpoints],
