@@ -43,6 +43,8 @@ const FAULT_EXCEPTIONS: Readonly<Record<string, string>> = {
   "src/harness/report/text/later-builds.ts": "finds the upgrades in a stored plan, without a registry",
   "src/harness/metrics/method.ts": "finds a nemesis in a stored plan, without a registry",
   "src/harness/model/api-rows.ts": "lists the rows of conformance, such as maintenance.defragment",
+  "src/harness/model/earlier-timers.ts":
+    "lists the delays for which earlier releases had other timers, which never grows",
   "src/harness/model/old-spellings.ts": "lists what earlier releases spelled differently, which never grows",
   "src/harness/model/roles.ts": "lists the commands of target files",
   "src/harness/targets/file/schema.ts": "describes those commands",

@@ -66,6 +66,17 @@ test("a file of thresholds is read in the standard spelling", async (t) => {
 const CHANGED: Readonly<Record<string, string>> = {
   nightly: "its limit on the outage fell from 15 s to 10 s, and `locks` no longer tracks its CPU time",
   release: "its plans have more checks",
+  ...Object.fromEntries(
+    [
+      "faults",
+      "latency",
+      "regions",
+      "bugs/etcd-14027",
+      "bugs/etcd-20418",
+      "bugs/etcd-20793",
+      "bugs/etcd-empty-hash",
+    ].map((name) => [name, "its delays got precise timers"]),
+  ),
 };
 
 /** `accepted` are the hashes by which today's release recognizes the plan or suite. */

@@ -21,6 +21,12 @@ const STORED = JSON.parse(readFileSync(join(FOLDER, "verdict.json"), "utf8"));
 const READ = readVerdict(FOLDER);
 const CONCLUDED = Object.values(RESULTS).map((result) => concludeThreshold(result));
 
+/** The advice that has been extended on purpose since 0.10.0, in its old and its new words. */
+const REVISED_ADVICE = [
+  "connected to its members.",
+  "connected to members with a leader, or limit `call-outage` to more than the unseen time.",
+] as const;
+
 const pick = (value: object, ...keys: string[]) => keys.map((key) => value[key]);
 
 test("each stored result is read as today's evaluation of the same run", () => {
@@ -35,7 +41,9 @@ test("a new result has the fields for scripts, the cause of doubt and the advice
     const fields = ["verdict", "reason", "onlyInStalls", "cpuLimit", "isCpuLimitHidden"];
     assert.deepEqual(pick(result, ...fields), pick(STORED.thresholds[i], ...fields), result.text);
     const ofEvidence = (one) => pick(one, "kind", "cause", "advice", "summary", "waived");
-    const stored = evidenceOf(STORED.outcome).filter(({ summary }) => summary === evidence.summary);
+    const stored = evidenceOf(STORED.outcome)
+      .filter(({ summary }) => summary === evidence.summary)
+      .map((one) => ({ ...one, advice: one.advice?.replace(...REVISED_ADVICE) }));
     assert.ok(
       stored.map(ofEvidence).some((facts) => JSON.stringify(facts) === JSON.stringify(ofEvidence(evidence))),
       result.text,
