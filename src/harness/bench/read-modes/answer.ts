@@ -11,6 +11,7 @@ import { ofLists, type Partition, type Place, type Places } from "./places.ts";
 export const ANSWER_STYLE = `
 .answer { margin: 14px 0 8px; } .answer table { table-layout: fixed; } .answer thead th:first-child { width: 16%; }
 .answer.lists thead th:first-child { width: 11%; }
+.answer:not(.lists) thead th:nth-child(2) { width: 18%; } .answer:not(.lists) thead th:nth-child(3) { width: 40%; }
 .answer .scroll { overflow: visible; } .answer thead th { position: sticky; top: 0; background: var(--card); }
 .answer .data :is(th, td) { text-align: left; white-space: normal; } .answer thead th { color: var(--ink); font-size: 14px; }
 .answer ~ p { font-size: 13px; } .answer small { font-size: 13px; color: var(--soft); }
