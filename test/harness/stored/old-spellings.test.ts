@@ -1,5 +1,6 @@
 /** What release 0.9.0 stored with every old spelling opens in the standard ones, and its series and hashes continue. */
 import assert from "node:assert/strict";
+import { hash } from "node:crypto";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -66,18 +67,19 @@ test("a file of thresholds is read in the standard spelling", async (t) => {
 const CHANGED: Readonly<Record<string, string>> = {
   nightly: "its limit on the outage fell from 15 s to 10 s, and `locks` no longer tracks its CPU time",
   release: "its plans have more checks",
-  ...Object.fromEntries(
-    [
-      "faults",
-      "latency",
-      "regions",
-      "bugs/etcd-14027",
-      "bugs/etcd-20418",
-      "bugs/etcd-20793",
-      "bugs/etcd-empty-hash",
-    ].map((name) => [name, "its delays got precise timers"]),
-  ),
 };
+
+/** The plans that keep the hashes of their settings, but start new series because their delays got precise timers. */
+const RETIMED = [
+  "faults",
+  "latency",
+  "regions",
+  "bugs/etcd-14027",
+  "bugs/etcd-20418",
+  "bugs/etcd-20793",
+  "bugs/etcd-empty-hash",
+  "old.yaml",
+];
 
 /** `accepted` are the hashes by which today's release recognizes the plan or suite. */
 function assertKept(name: string, accepted: readonly string[], released: string): void {
@@ -88,7 +90,14 @@ test("the shipped plans keep their fingerprints", () => {
   for (const [name, id] of Object.entries(HASHES.fingerprints)) {
     const file = shippedFile(name) ?? join(FOLDER, name);
     const plan = parsePlan(readFileSync(file, "utf8"), file, () => 0, BUILT_IN);
-    assertKept(name, [fingerprintOf(plan, BUILT_IN).id], id);
+    const fingerprint = fingerprintOf(plan, BUILT_IN);
+    if (!RETIMED.includes(name)) {
+      assertKept(name, [fingerprint.id], id);
+      continue;
+    }
+    assert.notEqual(fingerprint.id, id, name);
+    const settings = JSON.stringify(fingerprint.keys, Object.keys(fingerprint.keys).sort());
+    assert.equal(hash("sha256", settings).slice(0, id.length), id, name);
   }
 });
 
