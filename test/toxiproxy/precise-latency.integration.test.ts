@@ -30,7 +30,6 @@ test("timers are never early, overtake a longer one, can be cancelled, and use n
 
 test("an alarm leads its timer, an early one is followed by a sleep, and no port outlasts the clock", async (t) => {
   const ports = (): number => process.getActiveResourcesInfo().filter((name) => name === "MessagePort").length;
-  const portsBefore = ports();
   const clock = new PreciseClock();
   t.after(() => clock.close());
   await clock.start();
@@ -54,7 +53,8 @@ test("an alarm leads its timer, an early one is followed by a sleep, and no port
   assert.ok(alarmsNs[0] < 500_000n, "the first alarm leads the timer");
   assert.ok(alarmsNs[1] > 0n, "the second is not overdue");
   await clock.close();
-  await until(() => ports() === portsBefore);
+  // A count from before this test could include the port of the previous one, which closes a little later.
+  await until(() => ports() === 0);
 });
 
 test("both toxics hold a chunk for exactly their delay", () => {
