@@ -27,7 +27,7 @@ export type ToxicSettings =
   | { readonly type: "noop"; readonly attributes: Readonly<Record<string, never>> }
   | {
       readonly type: "tcp_loss";
-      readonly attributes: { readonly ppm: number; readonly rtt: number; readonly rtt_us?: number };
+      readonly attributes: { readonly ppm: number; readonly rtt_us: number };
     }
   | {
       readonly type: "precise_latency";

@@ -6,7 +6,7 @@ import { TCP_LOSS } from "../../src/toxiproxy/toxics/tcp-loss.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 
 /** A link with a round trip of 40 ms by default. `losses` says whether each transmission in turn is lost. */
-function lossyLink(losses: readonly boolean[] | Prng, ppm = 500_000, rttUs = 0) {
+function lossyLink(losses: readonly boolean[] | Prng, ppm = 500_000, rttUs = 40_000) {
   const clock = new ManualClock();
   const script = losses instanceof Prng ? [] : [...losses];
   const prng = losses instanceof Prng ? losses : ({ float: () => (script.shift() === true ? 0 : 0.99) } as Prng);
@@ -26,7 +26,7 @@ function lossyLink(losses: readonly boolean[] | Prng, ppm = 500_000, rttUs = 0) 
         seen.endedMs = clock.nowMs;
       },
     },
-    { ppm, rtt: 40, rtt_us: rttUs },
+    { ppm, rtt_us: rttUs },
   );
   const send = (byte: number, atMs: number, length = 10): void => {
     clock.advanceTo(atMs);

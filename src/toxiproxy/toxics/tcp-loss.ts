@@ -14,13 +14,12 @@ import { TcpSender } from "./tcp-sender.ts";
 const QUEUE_MAX_CHUNKS = 1024;
 
 /**
- * Loses `ppm` of a million segments on a link whose round trip takes `rtt` ms, and holds up the stream as TCP would: no
- * byte is lost or reordered. `TcpSender` decides when a lost segment is sent again. `rtt_us` overrides `rtt` with
- * microseconds.
+ * Loses `ppm` of a million segments on a link whose round trip takes `rtt_us` microseconds, and holds up the stream as
+ * TCP would: no byte is lost or reordered. `TcpSender` decides when a lost segment is sent again.
  */
 export const TCP_LOSS: ToxicKind = {
   type: "tcp_loss",
-  attributeNames: ["ppm", "rtt", "rtt_us"],
+  attributeNames: ["ppm", "rtt_us"],
   isDelay: true,
   start: (port, attributes) => new LossStage(port, attributes),
 };
@@ -35,10 +34,10 @@ class LossStage implements Stage {
   #ended = false;
   #timer: Timer | null = null;
 
-  constructor(port: StagePort, { ppm = 0, rtt = 0, rtt_us: rttUs = 0 }: Attributes) {
+  constructor(port: StagePort, { ppm = 0, rtt_us: rttUs = 0 }: Attributes) {
     const probability = ppm / 1e6;
     this.#port = port;
-    this.#sender = new TcpSender(rttUs > 0 ? rttUs / 1000 : rtt, () => {
+    this.#sender = new TcpSender(rttUs / 1000, () => {
       const isLost = port.prng.float() < probability;
       if (isLost) port.countLoss();
       return isLost;

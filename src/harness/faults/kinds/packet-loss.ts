@@ -59,11 +59,7 @@ export const PACKET_LOSS: BuiltInFault<PacketLoss> = {
     const { links, members, text } = await selectLinks(loss, context);
     const toxics = links.map(({ proxy, stream, from, to }) => {
       const rttMs = topology === undefined ? 0 : rttMsBetween(topology, from, to);
-      const attributes = {
-        ppm: Math.round(loss.percent * 10_000),
-        rtt: Math.round(rttMs),
-        rtt_us: Math.round(rttMs * 1000),
-      };
+      const attributes = { ppm: Math.round(loss.percent * 10_000), rtt_us: Math.round(rttMs * 1000) };
       const toxic = { type: "tcp_loss", name: `${name}-loss-${stream}`, attributes, stream, toxicity: 1 } as const;
       return { proxy, toxic, link: { from, to, rttMs } };
     });

@@ -157,7 +157,7 @@ test("fractions reach the toxics of sites, delays and losses, also if no member 
       { ...LATENCY, between: "n1/n2", delayMs: 0.3, jitterMs: 0.1 },
       { latency_us: 300, jitter_us: 100 },
     ],
-    [loss, { ppm: 50_000, rtt: 1, rtt_us: 1200 }],
+    [loss, { ppm: 50_000, rtt_us: 1200 }],
   ]) {
     const injection = await inject(fault);
     const toxics = await (await fetch(`${cluster.proxyUrl}/proxies/peer-n1-n2/toxics`)).json();
