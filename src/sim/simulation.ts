@@ -36,7 +36,8 @@ import { Watcher } from "./clients/watcher.ts";
 import type { Scenario, SeedResult } from "./model.ts";
 import { Faults } from "./world/faults.ts";
 import { Machine } from "./world/machine.ts";
-import { Network } from "./world/network.ts";
+import { MessageNetwork } from "./world/message-network.ts";
+import type { Network } from "./world/network.ts";
 import { memberId, type TraceSink, World } from "./world/world.ts";
 
 /** The initial members' logs start after this index. */
@@ -90,7 +91,7 @@ class Simulation {
       { length: scenario.members + scenario.spares },
       (_, number) => new Machine(number, parts),
     );
-    const net = new Network(world, this.#machines);
+    const net = new MessageNetwork(world, this.#machines);
     net.listen({ sent: (message) => this.#safety.sent(message), arrived: () => {} });
     this.#operator = new Operator(world, this.#machines, this.#safety);
     for (const machine of this.#machines) machine.start();

@@ -5,7 +5,7 @@
 import type { ClusterId, MemberId } from "../../base/ids.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { Trace } from "../../env/trace.ts";
-import type { ClusterTransport, ClusterTransportHandler } from "../../env/transport.ts";
+import type { ClusterTransportHandler } from "../../env/transport.ts";
 import { openMemoryBackend } from "../../etcd/backend/memory.ts";
 import { bootstrapStateOf } from "../../etcd/cluster/bootstrap.ts";
 import { initialMember } from "../../etcd/cluster/members.ts";
@@ -26,7 +26,7 @@ import { isDiskError, MachineDisk } from "./disk.ts";
 import { LogCompactions } from "./log-compactions.ts";
 import type { Network } from "./network.ts";
 import type { NetworkPort, NetworkProcess } from "./streams.ts";
-import { machineName, machineOf, memberId, type World } from "./world.ts";
+import { machineName, memberId, type World } from "./world.ts";
 
 const CLUSTER = 0xfa017n as ClusterId;
 const REQUEST_MAX_BYTES = 1536 * 1024;
@@ -182,7 +182,7 @@ export class Machine implements NetworkPort {
       this.#parts.world.log(this.name, () => `loses power and ${lost} unsynced changes`);
       if (lost > 0) this.#parts.world.count("power cuts that lost writes");
     } else this.#parts.world.log(this.name, () => "is killed");
-    this.#gone();
+    this.#gone(how === "power" ? "power" : "exit");
   }
 
   /** Shuts down gracefully. A paused or starting process is killed instead. */
@@ -226,13 +226,13 @@ export class Machine implements NetworkPort {
     step();
   }
 
-  #gone(): void {
+  #gone(how: "exit" | "power" = "exit"): void {
     const process = this.#process;
     if (process === null) return;
     process.alive = false;
     this.#process = null;
     for (const listener of process.onEnd) listener();
-    this.#parts.network().closed(this.number);
+    this.#parts.network().closed(this.number, how);
   }
 
   /** The process exited with an error; the supervisor restarts it. */
@@ -331,7 +331,7 @@ export class Machine implements NetworkPort {
       heartbeatMs: scenario.heartbeatMs,
       electionMs: scenario.electionMs,
       requestMaxBytes: REQUEST_MAX_BYTES,
-      transport: this.#transport(process),
+      transport: this.#parts.network().transportFor({ ...own, process, trace: this.#trace() }),
       trace: this.#trace(),
       prng: this.#rng.fork(),
       raftLimits: scenario.limits,
@@ -369,27 +369,6 @@ export class Machine implements NetworkPort {
     this.#parts.world.count("crashes between slices");
     if (this.#rng.float() < 0.5) this.disk.powerCut();
     this.#exited("crashed between the slices of an entry");
-  }
-
-  #transport(process: Process): ClusterTransport<Message> {
-    const network = this.#parts.network();
-    return {
-      send: (to, messages) => {
-        if (process.alive) network.send(this.number, machineOf(to), messages);
-      },
-      receive: (handler) => {
-        process.handler = handler;
-      },
-      setPeers: (peers, removed) => {
-        process.peers = peers;
-        process.removed = removed;
-      },
-      sendSnapshot: (to, source) => network.sendSnapshot(this.number, machineOf(to), source),
-      request: (to, request, timeoutMs) => network.request(this.number, machineOf(to), request, timeoutMs),
-      close: async () => {
-        process.handler = null;
-      },
-    };
   }
 
   /** Wraps the member's storage to report its writes and syncs to the safety checker. */

@@ -11,15 +11,16 @@ import { machineName, memberId, type World } from "./world.ts";
 /** One incarnation of a process, as the network sees it. */
 export interface NetworkProcess {
   readonly alive: boolean;
+  readonly paused: boolean;
   /** Called when the process exits. */
   readonly onEnd: Set<() => void>;
-  readonly handler: ClusterTransportHandler<Message> | null;
+  handler: ClusterTransportHandler<Message> | null;
   /** The peers and URLs that the member has configured; null until it has called `setPeers`. */
-  readonly peers: ReadonlyMap<MemberId, readonly string[]> | null;
+  peers: ReadonlyMap<MemberId, readonly string[]> | null;
   /** The members that have contacted this process. It can reply to them even if they are not in `peers`. */
   readonly heardOf: Set<MemberId>;
   /** Removed members, whose messages it rejects. */
-  readonly removed: ReadonlySet<MemberId>;
+  removed: ReadonlySet<MemberId>;
 }
 
 /** A machine's network endpoint. Packets go to the process that is running when they arrive. */
