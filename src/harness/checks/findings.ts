@@ -4,10 +4,10 @@ import { partitionPoint } from "../../base/partition-point.ts";
 import type { Span } from "../metrics/intervals.ts";
 import { DOUBTS, type DoubtCause } from "../model/doubts.ts";
 import type { RunEvent } from "../model/events.ts";
-import { precedingFault, precedingText } from "../model/fault-spans.ts";
 import { formatCount, formatTimestamp, plural } from "../model/format.ts";
 import { byHarm } from "../model/harm.ts";
 import type { OperationRecord } from "../model/history.ts";
+import { type PrecedingFault, precedingFault, precedingText } from "../model/preceding-fault.ts";
 import { type Deviation, deviationHint } from "../model/store-traits.ts";
 import type { CheckResult, CounterexampleStep, Finding, FindingKind } from "../model/verdict.ts";
 import { harmOfAnomaly } from "../policy/anomaly-classes.ts";
@@ -20,6 +20,9 @@ export interface CheckLabels {
   readonly whenEmpty?: string;
   readonly rules?: readonly string[];
 }
+
+/** Joins the faults that were active together, in a key of `byFault`. */
+const FAULTS_SEPARATOR = ", ";
 
 /** Counts all violations that a check finds, and keeps the foremost few. Those of one class become one finding. */
 export class Findings {
@@ -50,9 +53,7 @@ export class Findings {
       const group = this.#byClass.get(mergeKey(finding)) ?? { first: finding, tally: new AnomalyCounts() };
       this.#byClass.set(mergeKey(finding), group);
       if (timeOf(finding) < timeOf(group.first)) group.first = finding;
-      const { steps, conflict } = finding.counterexample ?? {};
-      const wrong = steps?.[conflict?.wrong ?? 0];
-      group.tally.add(wrong === undefined ? "all" : wrong.member || wrong.actor, this.#faultAt(finding.atNs ?? 0));
+      group.tally.add(responderOf(finding) ?? "all", this.#faultAt(finding.atNs ?? 0));
       return;
     }
     this.#kept.push(finding);
@@ -189,16 +190,34 @@ export function faultsOver(events: readonly RunEvent[]): (ns: number) => string 
       if (event.kind === "fault-injected") active.add(event.fault);
       else if (event.kind === "fault-healed") active.delete(event.fault);
       else return [];
-      return { atNs: event.atNs, faults: [...active].join(", ") };
+      return { atNs: event.atNs, faults: [...active].join(FAULTS_SEPARATOR) };
     });
   return (ns) => changes[partitionPoint(changes, ({ atNs }) => atNs <= ns) - 1]?.faults || "none";
 }
 
-/** Adds to each finding the injection or heal that preceded it. */
+/** The member whose response the counterexample marks, or the application's instance that took that step. */
+function responderOf({ counterexample }: Finding): string | undefined {
+  const wrong = counterexample?.steps[counterexample.conflict.wrong];
+  return wrong && (wrong.member || wrong.actor);
+}
+
+/** The fault that bore most on the member when the anomaly that the finding describes occurred. */
+export function faultBeforeExample(finding: Finding, events: readonly RunEvent[]): PrecedingFault | null {
+  const atNs = finding.shownNs ?? finding.atNs;
+  return atNs === null ? null : precedingFault(events, atNs, responderOf(finding));
+}
+
+/** Adds `after` and `shownAfter` to each finding. */
 export function withPrecedingFaults(result: CheckResult, events: readonly RunEvent[]): CheckResult {
   const findings = result.findings.map((finding) => {
-    const after = finding.atNs === null ? null : precedingFault(events, finding.atNs);
-    return after === null ? finding : { ...finding, after };
+    const { atNs, shownNs, byMember = {} } = finding;
+    const ofExample = faultBeforeExample(finding, events);
+    if (ofExample === null || atNs === null) return finding;
+    if (shownNs == null) return { ...finding, after: ofExample };
+    // The counterexample is that of a later anomaly, so the member of the first is known only if all had the same.
+    const members = Object.keys(byMember);
+    const after = precedingFault(events, atNs, members.length === 1 ? members[0] : undefined);
+    return { ...finding, ...(after !== null && { after }), shownAfter: ofExample };
   });
   return { ...result, findings };
 }
@@ -207,16 +226,18 @@ export function withPrecedingFaults(result: CheckResult, events: readonly RunEve
  * A finding in plain sentences: the anomaly, the other steps of its proof, and how often, where and when it occurred.
  */
 export function findingLines(finding: Finding): string[] {
-  const { text, count: times = 1, byMember = {}, after, counterexample, deviation } = finding;
+  const { text, count: times = 1, byMember = {}, after, shownAfter, counterexample, deviation } = finding;
   const listed = (counts: Readonly<Record<string, number>>): string =>
     Object.entries(counts)
       .map(([name, number]) => `${name} (${formatCount(number)})`)
       .join(", ");
   const { steps = [], conflict } = counterexample ?? {};
   const context = steps.filter((_, at) => at !== conflict?.wrong && at !== conflict?.against);
+  const preceding = shownAfter ?? after;
+  const subject = shownAfter !== undefined ? "This one" : times > 1 ? "The first" : "It";
   const circumstances = [
     ...(Object.keys(byMember).length === 0 ? [] : [`${plural(times, "time")}. Members: ${listed(byMember)}.`]),
-    ...(after === undefined ? [] : [`${times > 1 ? "The first" : "It"} came ${precedingText(after)}.`]),
+    ...(preceding === undefined ? [] : [`${subject} came ${precedingText(preceding)}.`]),
     ...duringFault(finding),
     ...(deviation === undefined ? [] : [deviationHint(deviation)]),
   ];
@@ -233,9 +254,14 @@ function duringFault({ count = 1, byFault = {}, after, atNs }: Finding): readonl
     .filter(([name]) => name !== "none")
     .sort((a, b) => b[1] - a[1]);
   if (most === undefined || after !== undefined || atNs === null || !("none" in byFault)) return [];
+  // Further faults may have overlapped these for a while, and those anomalies are under other keys.
+  const faults = most[0].split(FAULTS_SEPARATOR);
+  const during = Object.entries(byFault)
+    .filter(([key]) => faults.every((fault) => key.split(FAULTS_SEPARATOR).includes(fault)))
+    .reduce((total, [, times]) => total + times, 0);
   return [
     `The first came at ${formatTimestamp(atNs)}.`,
-    `Of the ${formatCount(count)}, ${formatCount(most[1])} came during ${most[0]}.`,
+    `Of the ${formatCount(count)}, ${formatCount(during)} came during ${faults.join(" and ")}.`,
   ];
 }
 

@@ -39,10 +39,10 @@ export function diagnose(
   return [...Map.groupBy(chains, (chain) => nameOf(chain, facts))].map(([cause, same]) => {
     const { root, match } = same[0] as Chain;
     const own = all.filter((onset) => same.some(({ onsets }) => onsets.includes(onset)));
-    const { text, counterexample = null } = root;
+    const { text, counterexample = null, after } = root;
     const divergence = divergenceAmong(own, facts);
     const title = divergence && match === null ? divergenceName(divergence, facts) : correctedName(cause, root, facts);
-    const shown = { ...(title !== undefined && { title }), ...(divergence && { divergence }) };
+    const shown = { ...(title !== undefined && { title }), ...(divergence && { divergence }), ...(after && { after }) };
     const isWrongState = familyOf(root, all) === "wrong state";
     const outages = isWrongState ? own.filter((onset) => isBlockedByAlarm(onset, facts)) : [];
     const proven = outages.length > 0 && { provenConsequences: outages.map(({ symptom }) => symptom) };

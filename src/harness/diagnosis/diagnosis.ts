@@ -3,6 +3,7 @@
 import type { Divergence } from "../model/divergence.ts";
 import type { Failure } from "../model/failure.ts";
 import type { BugMatch } from "../model/known-bug.ts";
+import type { PrecedingFault } from "../model/preceding-fault.ts";
 import type { Counterexample } from "../model/verdict.ts";
 
 export interface Diagnosis {
@@ -19,5 +20,7 @@ export interface Diagnosis {
   /** The earliest symptom in a sentence. Empty if the run's records were not read. */
   readonly text: string;
   readonly counterexample: Counterexample | null;
+  /** The fault that bore most on the member of the earliest symptom. Absent if none had begun, and for an outage. */
+  readonly after?: PrecedingFault | undefined;
   readonly match: BugMatch | null;
 }

@@ -1,10 +1,12 @@
 /** Finds when and where each symptom of a run first showed. */
 
+import { faultBeforeExample } from "../checks/findings.ts";
 import type { ErrorClass } from "../model/etcd-errors.ts";
 import { loggedFailures } from "../model/events.ts";
 import { loggedText } from "../model/exit-texts.ts";
 import { type Failure, failureKey, failureText, isLogged, type Violation } from "../model/failure.ts";
 import { failingMembersOf, firstOutage } from "../model/outcome.ts";
+import { type PrecedingFault, precedingFault } from "../model/preceding-fault.ts";
 import type { Counterexample, CounterexampleStep, Finding } from "../model/verdict.ts";
 import { crashWith, loggedWith, violationOf } from "../policy/identify.ts";
 import { matches } from "../policy/match.ts";
@@ -36,6 +38,8 @@ export interface Onset {
 /** An onset with the sentence that people are shown. */
 export interface DescribedOnset extends Onset {
   readonly text: string;
+  /** For a violation, a crash or a logged failure: the fault that bore most on its member. */
+  readonly after?: PrecedingFault | null | undefined;
 }
 
 /** The onset of each of `symptoms`, the earliest first. */
@@ -55,7 +59,9 @@ function detailsOf(symptom: Failure, facts: RunFacts): Partial<DescribedOnset> {
   if (symptom.kind === "violation") return violationDetails(symptom, facts);
   if (isLogged(symptom)) {
     const event = loggedFailures(events).find(({ signature }) => matches(loggedWith(signature), symptom));
-    return event === undefined ? {} : { atNs: event.atNs, member: event.member, text: loggedText(event) };
+    if (event === undefined) return {};
+    const { atNs, member } = event;
+    return { atNs, member, text: loggedText(event), after: precedingFault(events, atNs, member) };
   }
   if (symptom.kind === "crash") {
     const exit = events
@@ -63,7 +69,8 @@ function detailsOf(symptom: Failure, facts: RunFacts): Partial<DescribedOnset> {
       .find(({ crashed, reason }) => crashed && matches(crashWith(reason), symptom));
     if (exit === undefined) return {};
     const { atNs, member, reason = "it logged no cause" } = exit;
-    return { atNs, member, text: `${member} crashed: ${reason}`, frames: frames.get(reason) };
+    const after = precedingFault(events, atNs, member);
+    return { atNs, member, text: `${member} crashed: ${reason}`, frames: frames.get(reason), after };
   }
   if (symptom.cause === "unavailable") {
     const outage = firstOutage(verdict.outcome, symptom.stuck);
@@ -78,7 +85,7 @@ function detailsOf(symptom: Failure, facts: RunFacts): Partial<DescribedOnset> {
   return timeout === undefined ? {} : { atNs: timeout.atNs, text: `fault ${timeout.fault}: ${timeout.reason}` };
 }
 
-function violationDetails(symptom: Violation, { verdict }: RunFacts): Partial<DescribedOnset> {
+function violationDetails(symptom: Violation, { verdict, events }: RunFacts): Partial<DescribedOnset> {
   const result = verdict.checks.find(({ check }) => check === symptom.check);
   const finding = result?.findings.find((listed) => failureKey(violationOf(result, listed)) === failureKey(symptom));
   if (finding === undefined) return {};
@@ -88,5 +95,6 @@ function violationDetails(symptom: Violation, { verdict }: RunFacts): Partial<De
   // A finding has the time of the request, but what caused the response may have happened while it waited.
   const respondedNs = shownNs === undefined ? wrong?.endNs : undefined;
   const atNs = respondedNs ?? finding.atNs ?? Infinity;
-  return { atNs, text, field, member: wrong?.member, counterexample, wrong, against };
+  const after = faultBeforeExample(finding, events);
+  return { atNs, text, field, member: wrong?.member, counterexample, wrong, against, after };
 }

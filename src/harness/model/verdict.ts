@@ -2,11 +2,11 @@
 
 import type { Divergence } from "./divergence.ts";
 import type { Doubt, DoubtCause } from "./doubts.ts";
-import type { PrecedingFault } from "./fault-spans.ts";
 import type { KnownBug } from "./known-bug.ts";
 import type { OperationClass } from "./operations.ts";
 import type { Evidence, Outcome, Status, WaiverName } from "./outcome.ts";
 import type { CheckName } from "./plan.ts";
+import type { PrecedingFault } from "./preceding-fault.ts";
 import type { WindowSummary } from "./samples.ts";
 import type { Side } from "./sides.ts";
 import type { Deviation, HasTraits } from "./store-traits.ts";
@@ -81,8 +81,10 @@ export interface Finding {
   /** `count` by the member that responded, and by the fault that was active ("none" outside faults). */
   readonly byMember?: Readonly<Record<string, number>>;
   readonly byFault?: Readonly<Record<string, number>>;
-  /** What preceded `atNs`. Absent before the first fault, and up to 0.3.0. */
+  /** The fault that bore most on the member at `atNs`. Absent before the first fault, and up to 0.3.0. */
   readonly after?: PrecedingFault;
+  /** The same at `shownNs`. Absent up to 0.10.0. */
+  readonly shownAfter?: PrecedingFault;
   readonly counterexample?: Counterexample;
 }
 

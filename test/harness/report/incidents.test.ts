@@ -364,7 +364,7 @@ slowTest(
   },
 );
 
-test("an anomaly is dated by the last injection or heal, and not by the fault that was active", async () => {
+test("an anomaly is dated by the heal of its member, and not by a fault that lasts throughout", async () => {
   const latency: RunEvent = { atNs: 2 * S, kind: "fault-injected", fault: "latency", members: [], description: "" };
   const events = [...RUN.events, latency].sort((a, b) => a.atNs - b.atNs);
   const textsAt = async (atNs: number): Promise<readonly string[]> => {

@@ -5,8 +5,9 @@
 import { type EarlyExpiry, earlyExpiries } from "../../checks/lease.ts";
 import { MemberClocks } from "../../checks/member-clocks.ts";
 import type { RunEvent } from "../../model/events.ts";
-import { type FaultSpan, faultSpans } from "../../model/fault-spans.ts";
+import { type FaultSpan, faultSpans, spanOf, type TimedInjection, timedInjections } from "../../model/fault-spans.ts";
 import type { CustomRecord, IdentityRecord, LeaseRecord } from "../../model/history.ts";
+import { nearestFault } from "../../model/preceding-fault.ts";
 import type { Implementation } from "../../model/store-traits.ts";
 import { openRunHistory } from "../../stored/open-run.ts";
 import { hasType } from "../../stored/reader.ts";
@@ -56,7 +57,7 @@ interface Excerpt {
   readonly hidden: number;
 }
 
-/** The leases lost from the start of one fault to the start of the next. `fault` is null for those before any fault. */
+/** The lost leases that have the same `nearestFault`. `fault` is null for those before any fault. */
 export interface LossEpisode {
   readonly fault: FaultSpan | null;
   readonly lost: number;
@@ -157,15 +158,16 @@ function leaseEvidence(
     ),
     revoked: counters?.counts ?? null,
     ids: Object.fromEntries([...logs].flatMap(([member, { id }]) => (id === null ? [] : [[member, id]]))),
-    episodes: episodesOf(expiries, faults, logs, counters?.counts ?? {}),
+    episodes: episodesOf(expiries, timedInjections(events), logs, counters?.counts ?? {}),
   };
 }
 
 /** When an episode's losses occurred, to follow "48 lost": "after pause-leader on n1". */
-export function whenLost({ fault, firstNs }: LossEpisode): string {
+export function whenLost({ fault, firstNs, lastNs }: LossEpisode): string {
   if (fault === null) return "before any fault";
-  const which = `${fault.name} on ${fault.members.join(", ")}`;
-  return fault.toNs !== null && firstNs >= fault.toNs ? `after ${which}` : `during ${which}`;
+  const which = fault.members.length === 0 ? fault.name : `${fault.name} on ${fault.members.join(", ")}`;
+  const healedNs = fault.toNs ?? Infinity;
+  return `${firstNs >= healedNs ? "after" : lastNs >= healedNs ? "during and after" : "during"} ${which}`;
 }
 
 function lostLease({ lease, acknowledged, untilNs, gone }: EarlyExpiry): LostLease {
@@ -183,12 +185,16 @@ function lostLease({ lease, acknowledged, untilNs, gone }: EarlyExpiry): LostLea
 
 function episodesOf(
   expiries: readonly EarlyExpiry[],
-  faults: readonly FaultSpan[],
+  faults: readonly TimedInjection[],
   logs: ReadonlyMap<string, MemberLog>,
   counted: Readonly<Record<string, number>>,
 ): readonly LossEpisode[] {
-  const byFault = Map.groupBy(expiries, ({ gone }) => faults.findLast(({ fromNs }) => fromNs <= gone.endNs) ?? null);
-  return [...byFault].slice(0, EPISODES_MAX).map(([fault, losses]) => episode(fault, losses, logs, counted));
+  const byFault = Map.groupBy(expiries, ({ gone, acknowledged }) =>
+    nearestFault(faults, gone.endNs, acknowledged.member),
+  );
+  return [...byFault]
+    .slice(0, EPISODES_MAX)
+    .map(([fault, losses]) => episode(fault === undefined ? null : spanOf(fault), losses, logs, counted));
 }
 
 function episode(

@@ -1,7 +1,7 @@
 /** The time axis that all plots of a run share, with its faults, relists, leader changes and failures. */
 import { relistSpans } from "../../metrics/intervals.ts";
 import type { RunEvent } from "../../model/events.ts";
-import { faultSpans } from "../../model/fault-spans.ts";
+import { faultSpans, type TimedInjection, timedInjections } from "../../model/fault-spans.ts";
 import { clip } from "../../model/format.ts";
 import { FINAL_PHASE } from "../../model/history.ts";
 import { RELIST } from "../../model/metric.ts";
@@ -87,17 +87,25 @@ export function faultBands(events: readonly RunEvent[], endNs: number): readonly
  * a band that included the injection or the heal would show an isolated member that reaches its peers.
  */
 export function placedBands(events: readonly RunEvent[], endNs: number): readonly Band[] {
-  const injections = events.filter((event) => event.kind === "fault-injected");
-  const healsBeganNs = new Map(
-    events.flatMap((event) =>
-      event.kind === "fault-healed" ? [[`${event.fault} ${Math.round(event.atNs)}`, event.sinceNs] as const] : [],
-    ),
-  );
+  const injections = timedInjections(events);
   return faultBands(events, endNs).map((band, i) => {
-    const { fault, placedNs = band.from } = injections[i] as (typeof injections)[number];
-    const to = Math.round(healsBeganNs.get(`${fault} ${band.to}`) ?? band.to);
-    return { ...band, from: Math.min(Math.round(placedNs), to), to };
+    const { injection, healBeganNs } = injections[i] as TimedInjection;
+    const to = Math.min(Math.round(healBeganNs), band.to);
+    return { ...band, from: Math.min(Math.round(injection.placedNs ?? band.from), to), to };
   });
+}
+
+/** The kinds of events that `backdropOf` reads. */
+export const BACKDROP_EVENTS: readonly RunEvent["kind"][] = [
+  "fault-injected",
+  "fault-healed",
+  "leader",
+  "member-started",
+];
+
+/** The faults and leader changes behind a counterexample. A fault that never healed lasts until `endNs`. */
+export function backdropOf(events: readonly RunEvent[], endNs = Infinity): Pick<Axis, "bands" | "marks"> {
+  return { bands: placedBands(events, endNs), marks: leaderMarks(events) };
 }
 
 export function relistBands(events: readonly RunEvent[], runNs: number): readonly Band[] {

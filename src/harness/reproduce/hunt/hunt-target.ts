@@ -26,6 +26,7 @@ import { withProxies } from "../../model/proxies.ts";
 import { planText } from "../../plan/plan.ts";
 import { sharedPlan } from "../../plan/secrets.ts";
 import type { Registry } from "../../registry.ts";
+import { BACKDROP_EVENTS } from "../../report/run/time-axis.ts";
 import { RunError } from "../../run/error.ts";
 import { unlessInterrupted } from "../../run/hooks.ts";
 import { refuseImpossible } from "../../run/launch/possible.ts";
@@ -251,7 +252,9 @@ async function withDiagnoses(run: TrialRecord, space: SearchSpace, { progress }:
   const isMixed = other !== undefined && run.plan.faults.some(({ fault }) => upgrades.includes(fault.kind));
   const used = etcdBuildsOf(isMixed ? [builds.initial, other.build] : [builds.initial]);
   try {
-    return { ...run, diagnoses: diagnose(run.failures, await readFacts(run.folder), used) };
+    const facts = await readFacts(run.folder);
+    const events = facts.events.filter(({ kind }) => BACKDROP_EVENTS.includes(kind));
+    return { ...run, diagnoses: diagnose(run.failures, facts, used), events };
   } catch (error) {
     if (!(error instanceof RunFileError) && !isSystemError(error)) throw error;
     progress.log(`${run.plan.name} cannot be diagnosed: ${error.message}`);

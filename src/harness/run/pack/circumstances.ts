@@ -1,8 +1,9 @@
 /** Says what led up to a run's first crash and first outage. The proof of a violation has its own circumstances. */
 
 import type { RunEvent } from "../../model/events.ts";
-import { faultSpans, precedingFault, precedingText } from "../../model/fault-spans.ts";
+import { faultSpans } from "../../model/fault-spans.ts";
 import { formatTimestamp } from "../../model/format.ts";
+import { precedingFault, precedingText } from "../../model/preceding-fault.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { type LogLine, readableLine, timedLines } from "../../report/run/member-log.ts";
 import { redact } from "../../secrets/known.ts";
@@ -28,7 +29,7 @@ async function crashLines(folder: string, events: readonly RunEvent[], startedMs
   const crash = events.filter((event) => event.kind === "member-exited").find(({ crashed }) => crashed);
   if (crash === undefined) return [];
   const { member, atNs } = crash;
-  const fault = precedingFault(events, atNs);
+  const fault = precedingFault(events, atNs, member);
   const start = events.findLast((one) => one.kind === "member-started" && one.member === member && one.atNs < atNs);
   return [
     `${member} crashed at ${formatTimestamp(atNs)}${fault ? `, ${precedingText(fault)}` : ""}.`,

@@ -34,6 +34,13 @@ const counterexample = z.object({
   conflict: z.object({ wrong: number, against: number.nullable(), reason: text }),
 });
 
+const precedingFault = z.object({
+  fault: text,
+  step: z.enum(["began", "healed"]),
+  elapsedNs: number,
+  on: z.array(text).optional(),
+});
+
 const finding = z.object({
   text,
   operations: numbers,
@@ -49,7 +56,8 @@ const finding = z.object({
   shownNs: number.nullish(),
   byMember: z.record(text, number).optional(),
   byFault: z.record(text, number).optional(),
-  after: z.object({ fault: text, step: z.enum(["began", "healed"]), elapsedNs: number }).optional(),
+  after: precedingFault.optional(),
+  shownAfter: precedingFault.optional(),
   counterexample: counterexample.optional(),
 });
 

@@ -40,6 +40,14 @@ export function stepText({ request, response, outcome }: DrawnStep): string {
   return `${clip(request, 160)} → ${clip(result, 160)}`;
 }
 
+/** For a stale linearizable read. A step names only the serializable mode, but this one is what makes it wrong. */
+export function withReadMode(proof: Proof): Proof {
+  const steps = proof.steps.map((step, i) =>
+    i === proof.conflict?.wrong ? { ...step, request: `linearizable ${step.request}` } : step,
+  );
+  return { ...proof, steps };
+}
+
 /** The timeline, with the faults and leader changes of `around` behind it. `proof` must have a step. */
 export function counterexampleFigure(proof: Proof, around: Backdrop): Html {
   const own = proof.steps.flatMap(({ startNs, endNs }) => [startNs, endNs]);

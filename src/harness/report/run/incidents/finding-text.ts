@@ -1,6 +1,7 @@
 /** Mentions findings and incidents in running text. */
 
 import { clip } from "../../../model/format.ts";
+import { type PrecedingFault, precedingText } from "../../../model/preceding-fault.ts";
 import type { Finding } from "../../../model/verdict.ts";
 import { RUN_FILES } from "../../../stored/run-files.ts";
 import { type Html, html } from "../../document/html.ts";
@@ -15,6 +16,11 @@ export function findingText({ text, operations, sources }: Finding, withIds: boo
   const ids = withIds && operations.length > 0 ? `operations ${operations.join(", ")} in ${RUN_FILES.history}` : null;
   const where = sources?.map(({ file, line }) => `${file}:${line}`).join(", ") ?? ids;
   return html`${clip(text, maxCharacters)}${where === null ? null : html` <span class="soft">${clip(where, 160)}</span>`}`;
+}
+
+/** The bold words that date an incident by a fault. */
+export function precedingHtml(preceding: PrecedingFault): Html {
+  return html`<b>${clip(precedingText(preceding), 120)}</b>`;
 }
 
 /** Links to the first few incidents. */

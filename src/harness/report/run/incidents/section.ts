@@ -2,14 +2,15 @@
 
 import { join } from "node:path";
 import { shellLine, shellWords } from "../../../../base/shell-word.ts";
+import { faultBeforeExample } from "../../../checks/findings.ts";
 import { type Divergence, namesOf, oddMembers } from "../../../model/divergence.ts";
 import type { RunEvent } from "../../../model/events.ts";
 import { failureName } from "../../../model/failure.ts";
-import { precedingFault, precedingText } from "../../../model/fault-spans.ts";
 import { capitalize, clip, formatCount, formatTimestamp, plural } from "../../../model/format.ts";
 import { byHarm } from "../../../model/harm.ts";
 import { NPX_FAULTLINE } from "../../../model/npx.ts";
 import { isExternal, type Plan } from "../../../model/plan.ts";
+import { precedingFault } from "../../../model/preceding-fault.ts";
 import type { Samples } from "../../../model/samples.ts";
 import { deviationHint } from "../../../model/store-traits.ts";
 import type { Finding, Verdict } from "../../../model/verdict.ts";
@@ -20,12 +21,12 @@ import { type Html, html } from "../../document/html.ts";
 import { wallClockText } from "../../plot/scale.ts";
 import { isStaleLinearizableRead } from "../../text/measured/read-cost.ts";
 import type { Answer } from "../first-screen.ts";
-import { epochOf, leaderMarks, placedBands } from "../time-axis.ts";
+import { backdropOf, epochOf } from "../time-axis.ts";
 import { followingOptions } from "../verdict-head.ts";
-import { counterexampleFigure, REASON_MAX_CHARACTERS } from "./counterexample.ts";
-import type { IncidentDetails, Incidents, Proof } from "./details.ts";
+import { counterexampleFigure, REASON_MAX_CHARACTERS, withReadMode } from "./counterexample.ts";
+import type { IncidentDetails, Incidents } from "./details.ts";
 import { divergenceFigure } from "./divergence.ts";
-import { findingText, incidentLinks } from "./finding-text.ts";
+import { findingText, incidentLinks, precedingHtml } from "./finding-text.ts";
 import { checkLabel, harmOfIncident, type Incident } from "./incidents.ts";
 import { LOG_REACH_NS, type LogExcerpt } from "./logs.ts";
 import { surroundingsPlot } from "./surroundings-plot.ts";
@@ -129,28 +130,18 @@ type Entry = Incident & IncidentDetails;
 /** What happened: a violation's counterexample, a sanitizer's report, or a crashed member's last lines. */
 function proofOf(run: IncidentContext, entry: Entry, share: number): Html {
   const { id, finding, surroundings, logged } = entry;
-  const proof = withReadMode(entry);
+  const proof = isStaleLinearizableRead(entry.check, finding) ? withReadMode(entry.proof) : entry.proof;
   const lastLines = logged?.lines ?? entry.lastLines ?? [];
   const hint = finding.deviation === undefined ? null : html`<p>${deviationHint(finding.deviation)}</p>`;
   const around = {
-    bands: placedBands(run.events, run.samples.durationNs),
-    marks: leaderMarks(run.events),
+    ...backdropOf(run.events, run.samples.durationNs),
     epochMs: epochOf(run.samples),
   };
   return html`${isShownWithoutText(entry, run.verdict) ? null : html`<p>${findingText(finding, proof.steps.length === 0, 2000)}</p>`}
-${breakdown(finding, run.events)}${hint}${blameCaveat(entry, run.verdict)}
+${breakdown(entry, run.events)}${hint}${blameCaveat(entry, run.verdict)}
 ${lastLines.length === 0 ? null : html`<pre class="log" tabindex="0">${lastLines.join("\n")}</pre>`}
 ${proof.steps.length === 0 ? null : counterexampleFigure(proof, around)}
 ${surroundings === null ? null : surroundingsPlot(`${id}-surroundings`, proof, surroundings, around, share)}`;
-}
-
-/** A step names only the serializable mode, but it is the linearizable mode that makes a stale read wrong. */
-function withReadMode({ check, finding, proof }: Entry): Proof {
-  if (!isStaleLinearizableRead(check, finding)) return proof;
-  const steps = proof.steps.map((step, i) =>
-    i === proof.conflict?.wrong ? { ...step, request: `linearizable ${step.request}` } : step,
-  );
-  return { ...proof, steps };
 }
 
 /** Whether the finding's sentence would only repeat its counterexample or the page's heading. */
@@ -188,16 +179,20 @@ function headingText({ number, title, check, finding, atNs }: Incident, withRule
 }
 
 /** When, how often and where: "This is the first of 9, and came 1.3 s after partition-n3 healed. By member: n3 9." */
-function breakdown({ count = 1, byMember = {}, atNs, shownNs }: Finding, events: readonly RunEvent[]): Html | null {
-  // Crashes, and the findings of earlier releases, have no `after`.
-  const preceding = atNs === null ? null : precedingFault(events, atNs);
-  const after = preceding === null ? null : html`<b>${clip(precedingText(preceding), 120)}</b>`;
+function breakdown({ finding, crash, logged }: Incident, events: readonly RunEvent[]): Html | null {
+  const { count = 1, byMember = {}, atNs, shownNs } = finding;
+  // Crashes have no `after`, and that of an earlier release may name a fault of another member.
+  const subject = crash ?? logged;
+  const preceding = subject
+    ? precedingFault(events, subject.atNs, subject.member)
+    : faultBeforeExample(finding, events);
+  const after = preceding && precedingHtml(preceding);
   if (count <= 1) return after && html`<p class="breakdown">It came ${after}.</p>`;
   const total = html`<b>${formatCount(count)}</b>`;
   const which =
     shownNs === undefined || atNs === null
       ? html`first of ${total}${after && html`, and came ${after}`}`
-      : html`earliest with an old value, and need not be the worst of the ${total}. The first had only an old revision, and came at ${formatTimestamp(atNs)}${after && html`, ${after}`}`;
+      : html`earliest with an old value${after && html`, and came ${after}`}. It need not be the worst of the ${total}. The first had only an old revision, and came at ${formatTimestamp(atNs)}`;
   const members = Object.entries(byMember)
     .sort((a, b) => b[1] - a[1])
     .map(([member, times]) => `${clip(member, 60)} ${formatCount(times)}`);

@@ -90,7 +90,10 @@ export function staleReads({ checks }: Verdict): readonly Finding[] {
   return checks.flatMap((check) => check.findings.filter((finding) => isStaleLinearizableRead(check, finding)));
 }
 
-export function isStaleLinearizableRead(check: CheckResult | null, finding: Finding): boolean {
+export function isStaleLinearizableRead(
+  check: Pick<CheckResult, "check"> | null,
+  finding: Pick<Finding, "class">,
+): boolean {
   return check?.check === "linearizable" && finding.class === "stale read";
 }
 

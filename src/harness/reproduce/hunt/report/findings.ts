@@ -7,6 +7,7 @@ import { failureText } from "../../../model/failure.ts";
 import { clip, formatCount, formatDuration, formatShare, plural } from "../../../model/format.ts";
 import { type BugMatch, issueUrl, matchText } from "../../../model/known-bug.ts";
 import { evidenceOf, type Outcome } from "../../../model/outcome.ts";
+import type { Plan } from "../../../model/plan.ts";
 import { planText } from "../../../plan/plan.ts";
 import { sharedPlan } from "../../../plan/secrets.ts";
 import { WAIVERS } from "../../../policy/waivers.ts";
@@ -14,10 +15,13 @@ import type { Registry } from "../../../registry.ts";
 import { type Html, hrefOf, html } from "../../../report/document/html.ts";
 import type { Block, ResultSection } from "../../../report/document/result.ts";
 import { dataTable, folded } from "../../../report/document/table.ts";
-import { counterexampleFigure } from "../../../report/run/incidents/counterexample.ts";
+import { counterexampleFigure, withReadMode } from "../../../report/run/incidents/counterexample.ts";
 import { proofOfCounterexample } from "../../../report/run/incidents/details.ts";
 import { divergenceFigure } from "../../../report/run/incidents/divergence.ts";
+import { precedingHtml } from "../../../report/run/incidents/finding-text.ts";
+import { backdropOf } from "../../../report/run/time-axis.ts";
 import { qualifiedSummary } from "../../../report/text/caveats.ts";
+import { isStaleLinearizableRead } from "../../../report/text/measured/read-cost.ts";
 import { redact } from "../../../secrets/known.ts";
 import { RUN_FILES } from "../../../stored/run-files.ts";
 import { rateText, type ShrunkPlan } from "../../shrink/shrink.ts";
@@ -99,17 +103,33 @@ function card(original: CauseGroup, plans: number, { registry, commandsOf }: Fin
     ([label, command]) => html`<dt>${label}</dt><dd><code>${command}</code></dd>`,
   );
   return html`<article class="incident" id="${anchorOf(group)}"><h3>${clip(titleOf(group), TEXT_MAX_LENGTH)} <span class="soft">${rate}</span></h3>
-${divergence && group.title ? null : html`<p>${clip(sentence, TEXT_MAX_LENGTH)}</p>`}${match === null ? null : matchParagraph(match)}${figureOf(group)}
+${divergence && group.title ? null : html`<p>${clip(sentence, TEXT_MAX_LENGTH)}</p>`}${match === null ? null : matchParagraph(match)}
+${exampleLine(group)}${figureOf(group)}
 ${symptomTable(group)}
 ${planDetails(group, registry)}
 <dl class="commands"><dt>report</dt><dd>${runLink(first)}</dd>${commands}</dl></article>
 `;
 }
 
+/** The evidence is that of a random plan, whose faults the smallest plan may not have. */
+function exampleLine({ first, after, divergence }: CauseGroup): Html {
+  // The figure of diverged members has the faults of each.
+  const when = after === undefined || divergence !== undefined ? null : html` It came ${precedingHtml(after)}.`;
+  return html`<p class="breakdown">This example is from the run ${runLink(first)}, with ${sizeText(first.plan)}.${when}</p>`;
+}
+
+function sizeText({ members, faults }: Plan): string {
+  return `${plural(members, "member")} and ${faults.length === 0 ? "no fault" : plural(faults.length, "fault")}`;
+}
+
 function figureOf(group: CauseGroup): Html | null {
-  const { divergence, counterexample } = group;
+  const { cause, divergence, counterexample, first } = group;
   if (divergence !== undefined) return divergenceFigure(`${anchorOf(group)}-members`, divergence);
-  return counterexample?.steps.length ? counterexampleFigure(proofOfCounterexample(counterexample), {}) : null;
+  if (!counterexample?.steps.length) return null;
+  const proof = proofOfCounterexample(counterexample);
+  const symptom = first.diagnoses?.find((one) => one.cause === cause)?.symptoms[0];
+  const isStale = symptom?.kind === "violation" && isStaleLinearizableRead(symptom, symptom);
+  return counterexampleFigure(isStale ? withReadMode(proof) : proof, backdropOf(first.events ?? []));
 }
 
 function matchParagraph(match: BugMatch): Html {
@@ -143,11 +163,12 @@ function planDetails({ shrunk, first }: CauseGroup, registry: Registry): Html {
     sharedPlan(planText(plan, registry, { comment: "Found by a hunt.", seeded: shrunk === null })).text,
     PLAN_MAX_LENGTH,
   );
-  const size = `${plural(plan.members, "member")} and ${plural(plan.faults.length, "fault")}`;
+  const isNeedless = plan.faults.length === 0 && first.plan.faults.length > 0;
+  const remark = isNeedless ? ", so the failure needs none of the example's faults" : "";
   const summary =
     shrunk === null
-      ? `The plan has ${size}, and was not shrunk.`
-      : `The smallest plan has ${size}. ${shrunkNotes(shrunk)}`;
+      ? "The plan of that run, which was not shrunk"
+      : `The smallest plan has ${sizeText(plan)}${remark}. ${shrunkNotes(shrunk)}`;
   return html`<details${shrunk === null ? "" : " open"}><summary>${summary}</summary><pre class="log">${text}</pre></details>`;
 }
 

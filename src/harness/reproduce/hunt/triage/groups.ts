@@ -1,6 +1,7 @@
 /** Deduplicates the failed runs of a hunt by their causes, and decides which symptoms a known bug waives. */
 
 import type { Diagnosis } from "../../../diagnosis/diagnosis.ts";
+import type { RunEvent } from "../../../model/events.ts";
 import { type Failure, failureKey, failureText } from "../../../model/failure.ts";
 import { findBug } from "../../../policy/known-issues.ts";
 import { matchesAny } from "../../../policy/match.ts";
@@ -13,6 +14,8 @@ import type { RunSites } from "../feedback/site-sweep.ts";
 export interface DiagnosedRun extends TrialRecord {
   /** Absent if the run has no symptom, or its records could not be read. */
   readonly diagnoses?: readonly Diagnosis[];
+  /** With `diagnoses`: the events that are drawn behind a counterexample. */
+  readonly events?: readonly RunEvent[];
   readonly sites?: RunSites;
   readonly pairs?: RunPairs;
 }
@@ -135,8 +138,8 @@ export class CauseGroups {
 }
 
 /** All that a group takes from its example, so that nothing of the previous one remains. */
-function exampleOf({ title, divergence, text, counterexample, match }: Diagnosis, first: DiagnosedRun) {
-  return { title, divergence, text, counterexample, match, first };
+function exampleOf({ title, divergence, text, counterexample, after, match }: Diagnosis, first: DiagnosedRun) {
+  return { title, divergence, text, counterexample, after, match, first };
 }
 
 /** What people are shown as the name of a finding. */

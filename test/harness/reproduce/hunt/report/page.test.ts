@@ -1,8 +1,11 @@
 /** The page and the summary of a hunt, from constructed runs. */
+
 import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
+import { diagnose } from "../../../../../src/harness/diagnosis/diagnose.ts";
+import { RequestFacts } from "../../../../../src/harness/diagnosis/facts.ts";
 import type { StopSignal } from "../../../../../src/harness/model/events.ts";
 import { WAIVERS, waive } from "../../../../../src/harness/policy/waivers.ts";
 import { writeDashboard } from "../../../../../src/harness/report/dashboard/write.ts";
@@ -11,7 +14,8 @@ import { CARDS_MAX } from "../../../../../src/harness/reproduce/hunt/report/find
 import { addSecretsOfPlan } from "../../../../../src/harness/secrets/known.ts";
 import { newestHuntPage, readHuntSummary } from "../../../../../src/harness/stored/hunt-files.ts";
 import { readSuiteHistory } from "../../../../../src/harness/stored/suite-history.ts";
-import { headerOf, textOf } from "../../../report/pages.ts";
+import { headerOf, pageOf, sectionOf, textOf } from "../../../report/pages.ts";
+import { failedCheck, partitionedRun, STALE_READ } from "../../../report/partitioned-run.ts";
 import { CRASH, documentOf, failed, LISTED, MATCH, PASSED, PLAN, pageIn, resultOf, root } from "./pages.ts";
 
 async function saved(result: TargetHuntResult, interruptedBy: StopSignal | null = null) {
@@ -170,5 +174,21 @@ test("the share of the file sites comes with a warning while activities have no 
   assert.match(
     JSON.stringify(documentOf(resultOf({ ...PASSED, sites })).proof),
     /kill: 1 of 2 \(50 %\).*callers: 1 of 1 \(100 %\)\. The true shares may be lower: .* survey 1 of/,
+  );
+});
+
+test("a counterexample has the faults of its run, also if the smallest plan needs none", async () => {
+  const { events, verdict } = partitionedRun([failedCheck("linearizable", [STALE_READ])]);
+  const stale = { kind: "violation", check: "linearizable", class: "stale read" } as const;
+  const plan = { ...PLAN, name: "hunt-7", faults: [{ name: "partition", fault: { kind: "partition" } }] };
+  const diagnoses = diagnose([stale], { plan, verdict, events, log: [], requests: new RequestFacts() }, []);
+  const result = resultOf({ ...failed("", [stale]), plan, diagnoses, events });
+  const shrunk = { plan: PLAN, after: null, stoppedBy: null };
+  const { page } = await saved({ ...result, groups: result.groups.map((group) => ({ ...group, shrunk })) });
+  const figureOf = (markup: string) => /<figure class="proof">.*?<\/figure>/s.exec(markup)?.[0] ?? assert.fail();
+  assert.equal(figureOf(page), figureOf(await pageOf(partitionedRun(verdict.checks))));
+  assert.match(
+    textOf(sectionOf(page, "section-0")),
+    /from the run hunt-7 , with 3 members and 1 fault\. It came 2\.0 s after partition began .* partition \(n1\) .* The smallest plan has 3 members and no fault, so the failure needs none of the example's faults/,
   );
 });
