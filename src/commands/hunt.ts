@@ -3,7 +3,7 @@
 import { join } from "node:path";
 import { shellLine } from "../base/shell-word.ts";
 import { formatTarget, readLaunchedTarget } from "../harness/plan/target.ts";
-import type { ResultDocument } from "../harness/report/document/result.ts";
+import type { PagedDocument, ResultDocument } from "../harness/report/document/result.ts";
 import { loadBasePlan } from "../harness/reproduce/hunt/base-plan.ts";
 import { huntInPods } from "../harness/reproduce/hunt/fan-out.ts";
 import { readFindings, type StoredFindings, writeFindings } from "../harness/reproduce/hunt/feedback/findings.ts";
@@ -152,7 +152,7 @@ async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Pro
     const context = namingTargets(plainContext, [targetText]);
     for (const { summary } of warnings) context.progress.log(`warning: ${summary}`);
     if (options.plans === undefined) announce(context, [], options.budget);
-    const documentOf = (result: TargetHuntResult, shards: ShardResults | null = null): ResultDocument => {
+    const documentOf = (result: TargetHuntResult, shards: ShardResults | null = null): PagedDocument => {
       const interruptedBy = context.interruption.by;
       const ofRuns = outcomeOfHunt(result, { interruptedBy, durationMs: performance.now(), detailsOf, warnings });
       return huntDocument(result, shards === null ? ofRuns : withShards(ofRuns, shards), {

@@ -5,6 +5,7 @@ import { assert } from "../../base/assert.ts";
 import type { BenchTarget } from "../bench/target.ts";
 import { evidenceOfLogs } from "../checks/logs.ts";
 import type { ApiRow } from "../model/api-rows.ts";
+import type { BuildIdentity } from "../model/build.ts";
 import type { RunEvent } from "../model/events.ts";
 import { throwOfPreviousBuild } from "../model/exit.ts";
 import {
@@ -80,6 +81,8 @@ export interface TargetConformance {
   /** The target as the user wrote it. */
   readonly target: string;
   readonly description: string;
+  /** Absent for an external cluster, and up to 0.10.0. */
+  readonly build?: BuildIdentity | undefined;
   /** The version that Status reports. */
   readonly version: string | null;
   readonly disposable: boolean;
@@ -326,7 +329,7 @@ async function testTarget(
   const setup = { repeatsIncidents: false, ...options, target, context };
   const { subject, observations } = await observeTarget(selected, setup, logsFolder);
   options.onEvidence?.(evidenceOfQuota(name, subject));
-  const { store, description, version, deviations } = subject;
+  const { store, description, build, version, deviations } = subject;
 
   const whyLeftOut = (row: Row): string | null => whyNotRun(row, target, subject) ?? whyRedundant(row, observations);
   const applies = (row: Row): boolean => whyLeftOut(row) === null;
@@ -357,6 +360,7 @@ async function testTarget(
   return {
     target: name,
     description,
+    build,
     version,
     disposable,
     profile,

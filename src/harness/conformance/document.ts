@@ -3,7 +3,7 @@
 import { clip } from "../model/format.ts";
 import { issueUrl } from "../model/known-bug.ts";
 import { type Html, html } from "../report/document/html.ts";
-import type { ResultDocument } from "../report/document/result.ts";
+import type { PagedDocument, ResultDocument } from "../report/document/result.ts";
 import { dataTable, folded } from "../report/document/table.ts";
 import { TargetNames } from "../report/text/target-names.ts";
 import { saveResult } from "../run/series/save-result.ts";
@@ -63,12 +63,17 @@ export async function saveConformance(
   return { ...saved, json: { ...saved.json, report: saved.report ?? null } };
 }
 
-export function conformanceDocument(result: ConformanceResult, command: string): ResultDocument {
+export function conformanceDocument(result: ConformanceResult, command: string): PagedDocument {
   const { outcome } = result;
   const written = result.targets.map(({ target }) => target);
   const targets = new TargetNames(written).shorten(result.targets);
   const differentials = targets.flatMap(differentialsOf);
   const differences = differentials.map((one) => differenceTable(one, one.target));
+  const stores = targets.map(({ target, description, build }) => ({
+    name: description,
+    build,
+    role: targets.length > 1 ? target : undefined,
+  }));
   const only = ["page"] as const;
   return {
     name: "conformance",
@@ -78,7 +83,7 @@ export function conformanceDocument(result: ConformanceResult, command: string):
     json: { command, report: null, targets: result.targets },
     targets: written,
     page: {
-      about: "conformance test",
+      provenance: { stores, about: "conformance test" },
       proof: [failureTable(targets), ...differences, ...targets.map(card)],
       style: STYLE,
     },

@@ -1,4 +1,5 @@
 /** Launches or connects to the store that a conformance run tests. */
+
 import { randomBytes } from "node:crypto";
 import { assert } from "../../base/assert.ts";
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
@@ -10,6 +11,7 @@ import { wasUnreachable } from "../cluster/external-cluster.ts";
 import { exitText } from "../cluster/ready.ts";
 import { whyHandshakeFails } from "../host/handshake.ts";
 import { readLogEnd } from "../host/managed-process.ts";
+import type { BuildIdentity } from "../model/build.ts";
 import { isDenied } from "../model/etcd-errors.ts";
 import type { RunEvent } from "../model/events.ts";
 import { plural } from "../model/format.ts";
@@ -55,6 +57,8 @@ export interface SubjectOptions {
 export interface Subject extends StoreFacts, Pick<ProbeContext, "store" | "secured" | "outage" | "withoutQuorum"> {
   /** Describes the store for the report. */
   readonly description: string;
+  /** Absent for an external cluster, whose description has the version that it reports. */
+  readonly build?: BuildIdentity;
   /** Aborts before the rows fill an external cluster's quota. Its reason is a sentence for the user. */
   readonly nearQuota?: AbortSignal;
   /** The features that a further cluster of this target can be launched with. */
@@ -161,6 +165,7 @@ export async function withSubject<Result>(
         exits: watchExits(managed.cluster),
         store,
         description: `${managed.label}, ${plural(endpoints.length, "endpoint")}`,
+        build: managed.build,
         version: await greet(store, endpoints, target),
         knownIssues: managed.cluster.builds.initial.knownIssues,
         deviations,

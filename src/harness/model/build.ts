@@ -104,3 +104,49 @@ export function labelledBuildText(run: { readonly build?: BuildIdentity; readonl
   const parts = [run.build && buildText(run.build), run.label && `label ${run.label}`];
   return parts.filter(Boolean).join(", ") || null;
 }
+
+/** A store as a page names it. */
+export interface TestedStore {
+  /** Such as "etcd-ts" or "etcd 3.7.3 (go1.26.8)". For a store that never started, the target as the user wrote it. */
+  readonly name: string;
+  /** Absent if it is not known. */
+  readonly build?: BuildIdentity | undefined;
+  /** The user's name for the build, from `--label`. */
+  readonly label?: string | undefined;
+  /** What the page calls it, beside other stores: "previous", "ts=old". */
+  readonly role?: string | undefined;
+  /** How it ran, as the end of its description: ", without proxies". */
+  readonly suffix?: string | undefined;
+}
+
+interface RecordedStore extends Pick<TestedStore, "build" | "label"> {
+  readonly target: string;
+  readonly buildName?: string | undefined;
+}
+
+/** The store of a run, from its environment. */
+export function testedStoreOf({ target, buildName = target, build, label }: RecordedStore): TestedStore {
+  return { name: buildName, ...(build && { build }), ...(label !== undefined && { label }) };
+}
+
+/** Like `testedStoreOf`, but named with its members and its runtime, for a page about that one cluster. */
+export function describedStore(environment: RecordedStore, suffix?: string): TestedStore {
+  return { ...testedStoreOf(environment), name: environment.target, suffix };
+}
+
+/** Adds to the name what it lacks of the build: "etcd-ts, build 0.1.0 (f09421d), label rc1". */
+export function testedStoreText({ name, build, label, role, suffix = "" }: TestedStore): string {
+  const parts = [name, build && unnamedPartOf(build, name), label && `label ${label}`];
+  return `${role === undefined || role === name ? "" : `${role}: `}${parts.filter(Boolean).join(", ")}${suffix}`;
+}
+
+function unnamedPartOf(build: BuildIdentity, name: string): string | null {
+  if (!name.includes(build.version)) return `build ${buildText(build)}`;
+  const commit = commitText(build);
+  return commit === null || name.includes(commit) ? null : `commit ${commit}`;
+}
+
+/** Leaves out those that would be described as an earlier one is. */
+export function distinctStores(stores: readonly TestedStore[]): readonly TestedStore[] {
+  return [...new Map(stores.map((store) => [testedStoreText(store), store])).values()];
+}

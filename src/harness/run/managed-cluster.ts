@@ -10,6 +10,7 @@ import type { FaultResult } from "../faults/injection.ts";
 import { watchLeaders } from "../faults/members/leaders.ts";
 import { watchSnapshots } from "../faults/members/snapshots.ts";
 import { groupDurationMs, phaseGroups } from "../model/alternation.ts";
+import type { BuildIdentity } from "../model/build.ts";
 import type { RunEvent } from "../model/events.ts";
 import { isBookkeeping } from "../model/events.ts";
 import { plural } from "../model/format.ts";
@@ -113,6 +114,7 @@ export class ManagedCluster implements Session {
   readonly folder: string;
   /** The target's display name, such as "etcd-ts". */
   readonly label: string;
+  readonly build: BuildIdentity;
   /** The folder that gets the members' logs once they have stopped. */
   logsDestination: string | undefined;
   readonly #options: ManagedClusterOptions;
@@ -131,6 +133,7 @@ export class ManagedCluster implements Session {
     this.cluster = cluster;
     this.folder = folder;
     this.label = label;
+    this.build = subject.build;
     this.#options = options;
     const storeSettings = launchedSettings(plan, registry);
     this.#filler = new Filler(cluster, storeSettings.maxRequestBytes);

@@ -1,10 +1,12 @@
 /** The folder of a hunt, which has its page and its summary. The folders of its runs are beside it. */
+
 import { readdirSync, readFileSync } from "node:fs";
 import { z } from "zod";
+import type { TestedStore } from "../model/build.ts";
 import { mapEvidence, type Outcome } from "../model/outcome.ts";
 import { findConfined, requireConfined } from "./confined-path.ts";
 import { type Format, format, parseStored, text, timestamp } from "./formats/format.ts";
-import { OUTCOME } from "./formats/shared.ts";
+import { BUILD, OUTCOME } from "./formats/shared.ts";
 import { typedEvidence } from "./upgrade/causes.ts";
 
 export const HUNT_FILES = { summary: "hunt.json", page: "report.html" } as const;
@@ -17,10 +19,21 @@ export interface HuntSummary {
   /** Counts the findings and the plans. */
   readonly title: string;
   readonly outcome: Outcome;
+  /** As in `hunt --json`. Absent if no run had a verdict, and up to 0.10.0. */
+  readonly stores?: readonly Omit<TestedStore, "suffix">[];
 }
 
+const store = z.object({ name: text, build: BUILD.optional(), label: text.optional(), role: text.optional() });
+
 const HUNT_SUMMARY: Format<HuntSummary> = format(
-  z.object({ version: z.literal(1), target: text, startedAt: timestamp, title: text, outcome: OUTCOME }),
+  z.object({
+    version: z.literal(1),
+    target: text,
+    startedAt: timestamp,
+    title: text,
+    outcome: OUTCOME,
+    stores: z.array(store).optional(),
+  }),
 );
 
 /** Throws a system error if the file is missing, and `RunFileError` if it is a link or damaged. */

@@ -49,7 +49,8 @@ export async function vary(
       serverCpuMicrosPerOperation: null,
     };
     const stretches = end === "cold" ? [{ ...total, name: "steady", loop: "open", warmingRatio: 2 }] : [];
-    const samples = { run: "r", command: "again", environment: {}, total, stretches } as unknown as Samples;
+    const environment = { target: "etcd-ts", build: { version: "0.1.0", commit: "f09421d0123", dirty: false } };
+    const samples = { run: "r", command: "again", environment, total, stretches } as unknown as Samples;
     const kind = end === "violation" ? "invalid" : end === "undecided" ? "unknown" : "valid";
     const checked = combine({
       run: "r",
@@ -75,7 +76,12 @@ export async function vary(
     return { samples, server: {} as RunResult["server"], verdict, leases: null, reportPath: "" };
   };
   const result = conclude(variants, await runRounds(variants, options, run, context), options, context.interruption.by);
-  const document = varyDocument("p", result, "again");
+  const document = varyDocument(
+    "p",
+    result,
+    "again",
+    variants.map(() => "ts"),
+  );
   return {
     ...result,
     ...document,

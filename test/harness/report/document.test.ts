@@ -10,7 +10,14 @@ import type { ResultDocument, ResultSection } from "../../../src/harness/report/
 
 function documentOf(sections: readonly ResultSection[], text = "fine"): ResultDocument {
   const outcome = decideOutcome([text], [{ subject: text, kind: "pass", summary: text }]);
-  return { name: text, outcome, headline: text, json: {}, sections, page: { title: text, about: text } };
+  return {
+    name: text,
+    outcome,
+    headline: text,
+    json: {},
+    sections,
+    page: { title: text, provenance: { stores: [{ name: text }], about: text } },
+  };
 }
 
 test("a user's text stays text in every kind of block", async () => {

@@ -2,13 +2,14 @@
 
 import { join } from "node:path";
 import type { StopSignal } from "../../model/events.ts";
-import { formatDuration, formatPercent, NO_VALUE } from "../../model/format.ts";
+import { formatPercent, NO_VALUE } from "../../model/format.ts";
 import { decideOutcome, headlineOf, interruptEvidence } from "../../model/outcome.ts";
 import { THRESHOLD_STATUS } from "../../model/threshold.ts";
 import { costBlocks, profileBlocks } from "../../report/difference/blocks.ts";
 import { FLAME_STYLE } from "../../report/difference/flame.ts";
 import {
   type Block,
+  type PagedDocument,
   type ResultDocument,
   type ResultSection,
   statusText,
@@ -28,7 +29,7 @@ import { limitChart } from "./chart.ts";
 import type { Build, Change, Comparison, RegressionProfile } from "./comparison.ts";
 import { comparisonHead, loadText } from "./head.ts";
 import { changeRecord } from "./record.ts";
-import { buildTexts, namesOf, pairCaveats, proofText, syncText, valuesText } from "./text.ts";
+import { buildTexts, namesOf, pairCaveats, proofText, provenanceOf, syncText, valuesText } from "./text.ts";
 
 export const COMPARISON_FILES = { comparison: "comparison.json", page: "report.html" } as const;
 
@@ -38,7 +39,7 @@ const PAIRING = "A change is estimated within each pair of runs, so it can diffe
 export async function saveComparison(
   comparison: Comparison,
   reportsDir: string,
-  document: ResultDocument = comparisonDocument(comparison),
+  document: PagedDocument = comparisonDocument(comparison),
 ): Promise<ResultDocument> {
   const saved = await saveResult(document, {
     folder: () => join(reportsDir, comparison.run),
@@ -50,15 +51,14 @@ export async function saveComparison(
   return { ...saved, json: { ...document.json, headline, exitCode: saved.outcome.exitCode } };
 }
 
-export function comparisonDocument(comparison: Comparison, bisect?: string): ResultDocument {
-  const { run, outcome, command, judged, thresholds, pairs, startedAt, interrupted, diagnosis, others } = comparison;
+export function comparisonDocument(comparison: Comparison, bisect?: string): PagedDocument {
+  const { run, outcome, command, judged, thresholds, pairs, diagnosis, others } = comparison;
   const names = namesOf(comparison);
   const mainOthers = others.filter(({ figure }) => /\.(p50|p99|max|errors)$/.test(figure));
   const measured = judged.filter((one) => one.pairs > 0);
   const head = comparisonHead(comparison, bisect);
   const lead = leadingChange(judged.map(changeRecord), outcome.reasons);
   const charted = measured.find(({ limit }) => limit.text === lead?.limit.text);
-  const took = formatDuration(comparison.tookMs * 1e6);
   const columns = [{ title: "metric", kind: "name" } as const, ...names, "change", "interval"];
   const listed = caveatDetails(head.caveats ?? []);
   const caveatNotes = (changes: readonly Change[]): readonly string[] =>
@@ -95,7 +95,7 @@ export function comparisonDocument(comparison: Comparison, bisect?: string): Res
     json: diagnosis === undefined ? comparison : { ...comparison, diagnosis: diagnosisJson(diagnosis) },
     ...head,
     page: {
-      about: `${run}, ${startedAt}, ${took}${interrupted ? ", interrupted" : ""}`,
+      provenance: provenanceOf(comparison),
       ...(charted && { proof: [...(head.proof ?? []), limitChart(charted, pairs)] }),
       style: FLAME_STYLE,
     },

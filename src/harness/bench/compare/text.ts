@@ -2,9 +2,10 @@
 
 import { buildText, labelWithOrigin } from "../../model/build.ts";
 import { type Caveat, inComparison } from "../../model/caveats.ts";
-import { formatMetric, formatPercent, plural } from "../../model/format.ts";
+import { formatDuration, formatMetric, formatPercent, plural } from "../../model/format.ts";
 import { rowOf } from "../../model/qualifier-kinds.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
+import type { Provenance } from "../../report/document/provenance.ts";
 import { valueCaveats } from "../../report/text/caveats.ts";
 import { metricWords } from "../../report/text/metric-change.ts";
 import { limitIntervalText, limitText, signed } from "../../report/text/paired-change.ts";
@@ -24,6 +25,19 @@ export function buildTexts({ a, b, label }: Pick<Comparison, "a" | "b" | "label"
     return program.includes(buildText(build)) ? named : `${named}, build ${buildText(build)}`;
   };
   return [text(a), label === undefined ? text(b) : `${text(b)}, label ${label}`];
+}
+
+export function provenanceOf(comparison: Comparison): Provenance {
+  const { a, b, label, run, startedAt, tookMs, interrupted } = comparison;
+  const [roleA, roleB] = namesOf(comparison);
+  return {
+    stores: [
+      { role: roleA, name: a.label, build: a.build },
+      { role: roleB, name: b.label, build: b.build, label },
+    ],
+    about: `${run}, ${formatDuration(tookMs * 1e6)}${interrupted ? ", interrupted" : ""}`,
+    startedAt,
+  };
 }
 
 /** What a limit's decision rests on: the confidence interval, or the pairs in which B is several times worse. */

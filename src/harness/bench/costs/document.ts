@@ -7,7 +7,7 @@ import { limitSubject } from "../../model/suite-run.ts";
 import { FLAME_STYLE } from "../../report/difference/flame.ts";
 import {
   type NextStep,
-  type ResultDocument,
+  type PagedDocument,
   type ResultSection,
   statusText,
   type Text,
@@ -18,7 +18,7 @@ import { pairedStep } from "../../report/text/paired-steps.ts";
 import type { Comparison } from "../compare/comparison.ts";
 import { diagnosisJson, diagnosisSections } from "../compare/document.ts";
 import { stepFields } from "../compare/record.ts";
-import { buildTexts, headCaveats, namesOf, syncText } from "../compare/text.ts";
+import { buildTexts, headCaveats, namesOf, provenanceOf, syncText } from "../compare/text.ts";
 import { costGrid } from "./grid.ts";
 import { caseSubject } from "./problems.ts";
 import { byImportance, type CostResult, costRecord, costResults, shownValues } from "./results.ts";
@@ -38,8 +38,8 @@ const CALLER_TITLES = {
   root: "Root's requests for users and roles",
 } as const;
 
-export function costDocument(comparison: Comparison, commands: CostCommands): ResultDocument {
-  const { run, outcome, headline, pairs, startedAt, interrupted, diagnosis } = comparison;
+export function costDocument(comparison: Comparison, commands: CostCommands): PagedDocument {
+  const { run, outcome, headline, pairs, diagnosis } = comparison;
   const names = namesOf(comparison);
   const results = costResults(comparison);
   const worse = byImportance(results.filter(({ decision }) => decision !== "pass"));
@@ -76,7 +76,7 @@ export function costDocument(comparison: Comparison, commands: CostCommands): Re
     caveats: headCaveats(listed, pairs),
     ...(decisive && { next: stepsFor(decisive, comparison, commands) }),
     page: {
-      about: `${run}, ${startedAt}, ${took}${interrupted ? ", interrupted" : ""}`,
+      provenance: provenanceOf(comparison),
       ...(isByLimits && { proof: [costGrid("The cases that changed", ofListedCases, names)] }),
       style: FLAME_STYLE,
     },

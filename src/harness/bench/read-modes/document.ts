@@ -13,6 +13,7 @@ import type { Chart } from "../../report/document/chart.ts";
 import {
   type Block,
   type Fact,
+  type PagedDocument,
   type ResultDocument,
   type ResultSection,
   styled,
@@ -90,11 +91,15 @@ export function saveReadModes(result: ReadModesResult, command: string, folder: 
   });
 }
 
-export function readModesDocument(result: ReadModesResult, command: string, folder: string): ResultDocument {
+export function readModesDocument(result: ReadModesResult, command: string, folder: string): PagedDocument {
   const { rateNote: _, ...stored } = result;
   const { outcome } = result;
   const targets = result.clusters.map(({ target }) => target);
   const { figures, clusters, runs, machine, rateNote } = new TargetNames(targets).shorten(result);
+  const stores = [...Map.groupBy(runs, ({ target }) => target)].map(([role, own]) => ({
+    ...(own.find(({ store }) => store !== undefined)?.store ?? { name: role }),
+    role,
+  }));
   const featured = featuredOf(clusters);
   const answering = featured.map((one) => one.answering);
   const [first, ...others] = answering;
@@ -123,7 +128,7 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
     targets,
     terminal: { footer: [repeat] },
     page: {
-      about: first === undefined ? "" : `Read modes of ${subjectText(first)}`,
+      provenance: { stores, about: `read modes${first === undefined ? "" : ` of ${subjectText(first)}`}` },
       style: ANSWER_STYLE + CHART_STYLE,
     },
     sections: [

@@ -2,7 +2,7 @@
 
 import { assert } from "../../../base/assert.ts";
 import type { RunHistory } from "../../history/run-history.ts";
-import type { BuildIdentity } from "../../model/build.ts";
+import { type BuildIdentity, type TestedStore, testedStoreOf } from "../../model/build.ts";
 import type { MeasuredRoundTrip } from "../../model/delays.ts";
 import { EXIT, SIGNAL_EXITS } from "../../model/exit.ts";
 import {
@@ -41,6 +41,8 @@ interface RunOutcome extends Cluster {
   readonly report: string | null;
   /** The command line that repeats the run. Null if the run left no folder. */
   readonly command: string | null;
+  /** Absent if there is no verdict, and in the results up to 0.10.0. */
+  readonly store?: TestedStore;
 }
 
 export interface ClusterResult extends Cluster, Places {
@@ -192,7 +194,8 @@ function loadOf({ workload, plan }: BenchmarkConfig): Pick<ReadModesResult, "loa
 }
 
 function endingOf({ samples, verdict, reportPath }: RunResult): Omit<RunOutcome, keyof Cluster | "subject"> {
-  return { exitCode: verdict.exitCode, said: verdict.headline, report: reportPath, command: samples.command };
+  const store = testedStoreOf(samples.environment);
+  return { exitCode: verdict.exitCode, said: verdict.headline, report: reportPath, command: samples.command, store };
 }
 
 /**

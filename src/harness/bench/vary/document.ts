@@ -11,7 +11,7 @@ import { nextStepsOf } from "../../report/document/head.ts";
 import {
   type Block,
   type NextStep,
-  type ResultDocument,
+  type PagedDocument,
   statusText,
   type Text,
   type TextBlock,
@@ -66,10 +66,21 @@ function qualifiersOf({ estimates }: MetricSummary): readonly Qualifier[] {
   return estimates.flatMap(({ qualifiers = [] }) => qualifiers);
 }
 
-export function varyDocument(plan: string, result: VaryResult, command: string): ResultDocument {
+/** `targets` has that of each combination, as the user would write it. */
+export function varyDocument(
+  plan: string,
+  result: VaryResult,
+  command: string,
+  targets: readonly string[],
+): PagedDocument {
   const { outcome, combinations } = result;
   const paths = Object.keys(combinations[0]?.settings ?? {});
   const runs = combinations.flatMap((one) => one.runs);
+  const stores = [...Map.groupBy(combinations, (_, i) => targets[i] as string)].flatMap(([target, own], _, all) => {
+    const tested = own.flatMap(({ runs }) => runs.flatMap(({ store }) => store ?? []));
+    if (tested.length === 0) return { name: target };
+    return all.length === 1 ? tested : tested.map((store) => ({ ...store, role: target }));
+  });
   const caveats = [...seriesCaveats(runs.map(({ limits }) => limits)), ...metricCaveats(result.metrics)];
   const measured = result.networkPaths.map((path) => PATH_TEXTS[path]).join(" or ");
   const note = hasIntervals(result) ? (combinations.length > 1 ? TEST_NOTE : null) : FEW_RUNS_NOTE;
@@ -92,7 +103,7 @@ export function varyDocument(plan: string, result: VaryResult, command: string):
       { title: "Runs", only: ["page"], blocks: [runsTable(combinations)] },
     ],
     page: {
-      about: `${plan}: ${plural(runs.length, "run")} over ${paths.join(", ")}, ${measured}`,
+      provenance: { stores, about: `${plan}: ${plural(runs.length, "run")} over ${paths.join(", ")}, ${measured}` },
       proof: pageProof(result),
       style: STYLE,
     },

@@ -1,5 +1,6 @@
 /** Runs the combinations of `run --vary` in rounds, so that a drift of the host's speed affects them alike. */
 
+import { type TestedStore, testedStoreOf } from "../../model/build.ts";
 import type { Cell } from "../../model/capacity.ts";
 import { preloadMs } from "../../model/data-set.ts";
 import type { Evidence } from "../../model/outcome.ts";
@@ -34,6 +35,8 @@ export interface VariedRun {
   readonly seed: number;
   /** The name of the run's folder. Null if the run has no verdict. */
   readonly run: string | null;
+  /** Absent if the run has no verdict. */
+  readonly store?: TestedStore;
   readonly metrics: readonly Measured[];
   /** What limited the latencies, other than the store. */
   readonly limits: readonly Limit[];
@@ -91,6 +94,7 @@ export async function runRounds<One extends Variant>(
         round,
         seed,
         run: result?.samples.run ?? null,
+        ...(result !== null && { store: testedStoreOf(result.samples.environment) }),
         metrics: result === null ? [] : measure(result, variant.plan, metrics),
         limits: result === null ? [] : limitsOf(result.samples),
         thresholds: result === null || result.verdict.interrupted ? [] : (result.verdict.thresholds ?? []),

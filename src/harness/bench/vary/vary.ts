@@ -4,13 +4,15 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
 import { plural } from "../../model/format.ts";
+import { formatTarget } from "../../plan/target.ts";
 import { chartsImage } from "../../report/document/chart.ts";
+import { provenanceText } from "../../report/document/provenance.ts";
 import type { ResultDocument } from "../../report/document/result.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import type { Progress } from "../../run/hooks.ts";
 import type { RunOptions, RunResult } from "../../run/options.ts";
 import type { LoadedPlan } from "../../run/plan-file.ts";
-import { saveResult } from "../../run/series/save-result.ts";
+import { dated, saveResult } from "../../run/series/save-result.ts";
 import type { SeriesContext } from "../../run/series/series.ts";
 import { numberWithheld, redact } from "../../secrets/known.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
@@ -53,14 +55,16 @@ export async function varyRuns<One extends Variant & LoadedPlan>(
     return result;
   };
   const result = conclude(variants, await runRounds(variants, options, run, context), options, context.interruption.by);
-  const document = varyDocument(name, result, options.command);
+  const targets = variants.map(({ plan, registry }) => formatTarget(plan.target, registry.targets));
+  const document = dated(varyDocument(name, result, options.command, targets));
   return await saveResult(document, {
     folder: () => folder,
     page: "vary.html",
     json: ["vary.json", document.json],
     linked: async () => {
       const concat = varyCharts(result).map(({ title, spec }) => ({ ...spec, title }));
-      const title = { text: document.page?.about ?? name, offset: 16 };
+      const { about = name, ...tested } = document.page.provenance;
+      const title = { text: about, subtitle: provenanceText(tested), offset: 16 };
       if (concat.length > 0)
         replaceFile(join(folder, "charts.svg"), await chartsImage(redact({ title, concat, columns: 3 })));
     },

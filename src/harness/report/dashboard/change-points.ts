@@ -4,10 +4,10 @@ import type { Trend, TrendChange } from "../../metrics/trends/trends.ts";
 import { formatChange, formatMetric } from "../../model/format.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, type Row } from "../document/table.ts";
+import { dayOf } from "../text/dates.ts";
 import { metricPhrase } from "../text/metric-change.ts";
 import { regressionSize, speedText } from "../text/regression.ts";
 import { type ReportLinks, reportLink } from "./links.ts";
-import { dayOf } from "./text.ts";
 
 /** Number of changes that are shown expanded; the rest, up to CHANGES_MAX, are collapsed. */
 const EXPANDED = 6;

@@ -5,11 +5,11 @@ import { type PlanVersions, planVersionsOf } from "../../metrics/trends/plan-ver
 import { Successions } from "../../metrics/trends/successions.ts";
 import { type SuiteEntry, type SuiteMetric, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
 import { median } from "../../stats/median.ts";
+import { startTimeOf } from "../text/dates.ts";
 import { entryHeadline } from "../text/suite-answer.ts";
 import type { ReportLinks } from "./links.ts";
 import type { DashboardData, RowData } from "./model.ts";
 import { failureAgainstHistory, type RunRow, type SuiteTable, warningAgainstHistory } from "./table.ts";
-import { startTimeOf } from "./text.ts";
 
 /** Significant digits kept of a metric's value: one more than is displayed. */
 const DIGITS = 4;

@@ -2,8 +2,9 @@
 import { plural } from "../../model/format.ts";
 import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html, raw } from "../document/html.ts";
+import { MONTHS } from "../text/dates.ts";
 import { failureAgainstHistory, type RunRow, type SuiteTable, warningAgainstHistory } from "./table.ts";
-import { MONTHS, noiseOf, shortLabel } from "./text.ts";
+import { noiseOf, shortLabel } from "./text.ts";
 
 /** The cell for each outcome. A page has thousands, so they use short class names and omit the optional end tag. */
 const CELLS: Readonly<Record<SuiteEntry["outcome"], string>> = {

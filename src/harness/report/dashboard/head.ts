@@ -16,7 +16,9 @@ import { baselineSubject, leadingRun, runSubject, type SuiteEntry, type SuiteRun
 import { nextStepsOf } from "../document/head.ts";
 import { type Html, html } from "../document/html.ts";
 import { headHtml } from "../document/page.ts";
+import type { Provenance } from "../document/provenance.ts";
 import type { NextStep } from "../document/result.ts";
+import { dayOf } from "../text/dates.ts";
 import { metricPhrase } from "../text/metric-change.ts";
 import { certaintyText, limitText } from "../text/paired-change.ts";
 import {
@@ -41,7 +43,7 @@ import {
   type SuspectedRegression,
 } from "./regressions.ts";
 import { type RunRow, type SuiteTable, streakText } from "./table.ts";
-import { countsOf, dayOf, durationOf, labelledTimeOf } from "./text.ts";
+import { countsOf, durationOf } from "./text.ts";
 
 /** A longer sentence would push the next step off a phone's screen. */
 const SENTENCE_MAX = 180;
@@ -223,12 +225,23 @@ export function suiteHead(
     countsKnown: true,
     explainsDoubts: leadingRun(latest) !== undefined,
     next,
-    page: { about: `${latest.suite} · ${labelledTimeOf(latest)}` },
+    page: { provenance: provenanceOf(latest) },
   };
   const previous = latest.runs.find((run) => run.previous !== undefined)?.previous?.target;
   const facts = html`${proof === undefined ? null : html`<p>${proof}</p>`}
 <p>Runs: ${countsOf(latest) || "none"}${regressions}.${previous === undefined ? null : ` Previous build: ${previous}.`} <span class="soft">Took ${durationOf(latest)} with faultline ${latest.faultlineVersion}.</span></p>`;
   return html`<div class="lead"><div>${headHtml(source, facts)}</div>${chart}</div>`;
+}
+
+/** The mutants of `mustFail` test the suite itself, so they are named only if it has nothing else. */
+function provenanceOf({ runs, suite, label, startedAt }: SuiteRun): Provenance {
+  const own = runs.filter(({ part }) => part !== "mustFail");
+  const byTarget = Map.groupBy(own.length > 0 ? own : runs, ({ target }) => target);
+  const stores = [...byTarget].map(([target, entries]) => {
+    const { version, build } = entries.find((one) => one.build) ?? entries.find((one) => one.version !== null) ?? {};
+    return { role: byTarget.size > 1 ? target : undefined, name: version ?? target, build };
+  });
+  return { stores, about: label === undefined ? `suite ${suite}` : `suite ${suite}, label ${label}`, startedAt };
 }
 
 /** Earlier releases stored only an exit code and a headline. */

@@ -2,7 +2,7 @@
 
 import { type Dirent, existsSync, readdirSync } from "node:fs";
 import { join, posix } from "node:path";
-import { labelledBuildText } from "../../model/build.ts";
+import { labelledBuildText, testedStoreOf, testedStoreText } from "../../model/build.ts";
 import { isSystemError } from "../../model/exit.ts";
 import { formatCount } from "../../model/format.ts";
 import { redact } from "../../secrets/known.ts";
@@ -12,9 +12,10 @@ import { RunFileError } from "../../stored/run-file-error.ts";
 import { isUnfinished, RUN_FILES, readSamples, readVerdict } from "../../stored/run-files.ts";
 import { statusBadge } from "../document/badge.ts";
 import { type Html, hrefOf, html } from "../document/html.ts";
+import type { Provenance } from "../document/provenance.ts";
 import { dataTable, folded, type Row } from "../document/table.ts";
 import { qualifiedHeadline } from "../text/caveats.ts";
-import { startTimeOf } from "./text.ts";
+import { startTimeOf } from "../text/dates.ts";
 
 /** Only the newest are read. The name of a run folder starts with its date. */
 const RUNS_MAX = 300;
@@ -80,6 +81,24 @@ ${runs.length > RUNS_MAX ? html`<p class="soft">${formatCount(runs.length - RUNS
 ${links.length === 0 ? null : html`<h3>Other results</h3>${folded(links, EXPANDED, "results", (some) => html`<ul>${some}</ul>`)}`}</div>`;
 }
 
+/** That of the newest run, or else of the newest hunt. Null if there is neither, or it cannot be read. */
+export function newestProvenance(reportsDir: string, { runs: [run], hunts: [hunt] }: OtherRuns): Provenance | null {
+  try {
+    if (run !== undefined) {
+      addSecretsOfRun(join(reportsDir, run));
+      const { environment, startedAt } = readSamples(join(reportsDir, run));
+      return redact({ stores: [testedStoreOf(environment)], about: "newest run", startedAt });
+    }
+    if (hunt === undefined) return null;
+    const { target, stores = [{ name: target }], startedAt } = readHuntSummary(join(reportsDir, hunt));
+    return redact({ stores, about: "newest hunt", startedAt });
+  } catch (error) {
+    // Its row says why it cannot be read.
+    if (!(error instanceof RunFileError) && !isSystemError(error)) throw error;
+    return null;
+  }
+}
+
 function huntRow(reportsDir: string, hunt: string): Row {
   const name = html`<a href="${hrefOf(`${hunt}/${HUNT_FILES.page}`)}">${hunt}</a>`;
   try {
@@ -87,7 +106,7 @@ function huntRow(reportsDir: string, hunt: string): Row {
     return [
       html`${name}<div class="soft">${startTimeOf(summary)}</div>`,
       html`${statusBadge(summary.outcome.status)} ${summary.title}`,
-      summary.target,
+      html`${summary.target}${(summary.stores ?? []).map((store) => html`<div class="soft">${testedStoreText(store)}</div>`)}`,
     ];
   } catch (error) {
     return [name, whyUnreadable(error)];

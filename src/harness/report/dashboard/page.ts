@@ -6,6 +6,7 @@ import { type Trend, trendsOf, withOpenRegression } from "../../metrics/trends/t
 import type { SuiteRun } from "../../model/suite-run.ts";
 import { htmlDocument } from "../document/document.ts";
 import { type Html, html } from "../document/html.ts";
+import { type Provenance, provenanceHtml } from "../document/provenance.ts";
 import { factTable } from "../document/table.ts";
 import { packed, plotScript } from "../plot/script.ts";
 import { baselineLevel } from "../text/baselines.ts";
@@ -46,16 +47,18 @@ interface DashboardInput {
   readonly missing: readonly string[];
   /** The list of the runs that no suite made. */
   readonly others: Html | null;
+  /** What the newest of those has tested, for a folder without suite runs. */
+  readonly newest?: Provenance | null;
 }
 
 /** The dashboard as one self-contained HTML page. */
 export function dashboardPage(input: DashboardInput, links: ReportLinks): string {
-  const { folder, history, missing, others } = input;
+  const { folder, history, missing, others, newest } = input;
   const names = new TargetNames(input.suiteRuns.flatMap(targetsOfSuiteRun));
   const suiteRuns = names.shorten(input.suiteRuns);
   const warnings = missing.map((text) => html`<p class="warning">${text}</p>`);
   if (suiteRuns.length === 0 && others !== null) {
-    const body = html`<h1>Runs in ${folder}</h1><main>${warnings}${others}</main>`;
+    const body = html`<h1>Runs in ${folder}</h1>${newest ? html`<p>${provenanceHtml(newest)}</p>` : null}<main>${warnings}${others}</main>`;
     return htmlDocument({ title: "faultline: runs", script: null, style: DASHBOARD_STYLE, body });
   }
   const tables = suiteTables(suiteRuns);

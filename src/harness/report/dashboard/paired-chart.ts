@@ -18,12 +18,12 @@ import {
   type Range,
   seriesColour,
 } from "../plot/model.ts";
+import { dayOf as dayText } from "../text/dates.ts";
 import { metricWords } from "../text/metric-change.ts";
 import { certaintyText, changeText, limitText } from "../text/paired-change.ts";
 import { planChangeText } from "../text/regression.ts";
 import { between, DOTS_MAX, dateAxis, dayOf } from "./date-axis.ts";
 import { pointLink, type ReportLinks } from "./links.ts";
-import { dayOf as dayText } from "./text.ts";
 
 /** Beyond half a year of nights, a point's interval is narrower than two pixels. */
 export const RUNS_MAX = 180;

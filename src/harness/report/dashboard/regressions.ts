@@ -8,6 +8,7 @@ import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-ru
 import { type Html, html } from "../document/html.ts";
 import { dataTable, type Row } from "../document/table.ts";
 import { coarseSeriesText } from "../text/baselines.ts";
+import { dayOf } from "../text/dates.ts";
 import { metricPhrase } from "../text/metric-change.ts";
 import {
   acceptanceText,
@@ -20,7 +21,6 @@ import {
 } from "../text/regression.ts";
 import { type ReportLinks, reportLinks } from "./links.ts";
 import type { PairedStanding } from "./paired.ts";
-import { dayOf } from "./text.ts";
 
 /** Number of regressions that are shown expanded; the rest, up to `LISTED_MAX`, are collapsed. */
 const EXPANDED = 5;

@@ -4,7 +4,7 @@ import { isSameSource } from "../../model/build.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
 import { qualifiedSummary } from "../text/caveats.ts";
-import { dayOf } from "./text.ts";
+import { dayOf } from "../text/dates.ts";
 
 /** A suite's runs as columns, newest first, with a row for each plan and target. */
 export interface SuiteTable {

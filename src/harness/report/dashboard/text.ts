@@ -5,36 +5,11 @@ import { kindOfExitCode, statusOf } from "../../model/outcome.ts";
 import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 import { statusBadge } from "../document/badge.ts";
 import type { Html } from "../document/html.ts";
+import { startTimeOf } from "../text/dates.ts";
 import { speedText } from "../text/regression.ts";
 
 /** The characters that a shortened label keeps at each end. */
 const LABEL_END = 8;
-const DAYS = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"];
-export const MONTHS: readonly string[] = [
-  "Jan",
-  "Feb",
-  "Mar",
-  "Apr",
-  "May",
-  "Jun",
-  "Jul",
-  "Aug",
-  "Sep",
-  "Oct",
-  "Nov",
-  "Dec",
-];
-
-/** The start date in UTC: "Fri 18 Dec". */
-export function dayOf({ startedAt }: Pick<SuiteRun, "startedAt">): string {
-  const date = new Date(startedAt);
-  return `${DAYS[date.getUTCDay()]} ${date.getUTCDate()} ${MONTHS[date.getUTCMonth()]}`;
-}
-
-/** The start time: "Fri 18 Dec 2026, 02:00 UTC". */
-export function startTimeOf(suiteRun: Pick<SuiteRun, "startedAt">): string {
-  return `${dayOf(suiteRun)} ${suiteRun.startedAt.slice(0, 4)}, ${suiteRun.startedAt.slice(11, 16)} UTC`;
-}
 
 /** The start time, and the `--label` if there was one: "Fri 18 Dec 2026, 02:00 UTC · rc1". */
 export function labelledTimeOf(suiteRun: SuiteRun): string {

@@ -11,7 +11,7 @@ import { DASHBOARD_FILE } from "../../stored/reports-folder.ts";
 import { RunFileError } from "../../stored/run-file-error.ts";
 import { omissionTexts, SUITE_HISTORY_FILE, type SuiteHistoryReader, WHOLE_MAX } from "../../stored/suite-history.ts";
 import { linkPages } from "./back-links.ts";
-import { findOtherRuns, otherRunsList } from "./other-runs.ts";
+import { findOtherRuns, newestProvenance, otherRunsList } from "./other-runs.ts";
 import { dashboardPage } from "./page.ts";
 
 /**
@@ -37,14 +37,16 @@ export function writeDashboard(reportsDir: string, readHistory: SuiteHistoryRead
       ? []
       : [`${abridgedRuns} older suite runs are not shown${bySize}; they remain in ${SUITE_HISTORY_FILE}.`]),
   ];
-  const others = otherRunsList(
+  const found = findOtherRuns(
     reportsDir,
-    findOtherRuns(reportsDir, new Set([...history.suiteRuns.map(({ night }) => night), ...(running ? [running] : [])])),
+    new Set([...history.suiteRuns.map(({ night }) => night), ...(running ? [running] : [])]),
   );
+  const others = otherRunsList(reportsDir, found);
+  const newest = suiteRuns.length === 0 ? newestProvenance(reportsDir, found) : null;
   const path = join(reportsDir, DASHBOARD_FILE);
   replaceFile(
     path,
-    dashboardPage({ folder: reportsDir, suiteRuns, history: history.suiteRuns, missing, others }, links),
+    dashboardPage({ folder: reportsDir, suiteRuns, history: history.suiteRuns, missing, others, newest }, links),
   );
   for (const suiteRun of new Map(suiteRuns.map((one) => [one.night, one])).values()) linkPages(reportsDir, suiteRun);
   return path;

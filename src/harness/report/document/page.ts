@@ -5,6 +5,7 @@ import { type Chart, chartFigure } from "./chart.ts";
 import { reportPage } from "./frame.ts";
 import { caveatSection, evidenceLabel, evidenceText, type HeadSource, headOf, splitAtCode } from "./head.ts";
 import { type Html, hrefOf, html } from "./html.ts";
+import { provenanceHtml } from "./provenance.ts";
 import {
   type Block,
   isListing,
@@ -88,11 +89,13 @@ export function measuredHtml(sentences: readonly string[]): Html | null {
   return items.length === 0 ? null : html`<ul class="measured">${items}</ul>`;
 }
 
-function titleHtml({ page: { title, description, about } = {} }: HeadSource, badge: Html, sentence: string): Html {
+function titleHtml({ page }: HeadSource, badge: Html, sentence: string): Html {
+  const { title, description } = page ?? {};
+  const about = page === undefined ? null : provenanceHtml(page.provenance);
   if (title !== undefined && description !== undefined)
-    return html`<h1 class="described">${title} <span>${description}</span></h1><p class="soft">${about ?? null}</p>
+    return html`<h1 class="described">${title} <span>${description}</span></h1><p class="soft">${about}</p>
 <p class="verdict">${badge} <b>${sentence}</b></p>`;
-  return html`${badge} <span class="soft">${about ?? null}</span>
+  return html`${badge} ${about}
 <h1>${title ?? sentence}</h1>${title === undefined ? null : html`<p>${sentence}</p>`}`;
 }
 

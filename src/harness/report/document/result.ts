@@ -12,6 +12,7 @@ import { itemized } from "../text/policy.ts";
 import { TargetNames } from "../text/target-names.ts";
 import type { Chart } from "./chart.ts";
 import type { Html } from "./html.ts";
+import type { Provenance } from "./provenance.ts";
 import type { Column } from "./table.ts";
 
 export interface ResultDocument {
@@ -71,18 +72,25 @@ export interface ResultDocument {
     /** The last lines: paths and commands, each after its name. */
     readonly footer?: readonly Fact[];
   };
-  readonly page?: {
-    /** The main heading. Default: the headline. */
-    readonly title?: string;
-    /** What the title stands for. With it, the title comes first, and the status stands beside the headline. */
-    readonly description?: string;
-    /** A few words beside the status, or under a title that has a description. */
-    readonly about?: string;
-    /** The picture or table that the page opens on, in place of the document's `proof`. */
-    readonly proof?: readonly (Block | null)[];
-    /** The CSS of the `Html` blocks. */
-    readonly style?: string;
-  };
+  readonly page?: PageOptions;
+}
+
+interface PageOptions {
+  /** The main heading. Default: the headline. */
+  readonly title?: string;
+  /** What the title stands for. With it, the title comes first, and the status stands beside the headline. */
+  readonly description?: string;
+  /** It stands beside the status, or under a title that has a description. */
+  readonly provenance: Provenance;
+  /** The picture or table that the page opens on, in place of the document's `proof`. */
+  readonly proof?: readonly (Block | null)[];
+  /** The CSS of the `Html` blocks. */
+  readonly style?: string;
+}
+
+/** A result that is saved as a page. */
+export interface PagedDocument extends ResultDocument {
+  readonly page: PageOptions;
 }
 
 export type Success = "REPRODUCED" | "FOUND" | "UNANSWERED";

@@ -2,13 +2,14 @@
 
 import { busyHost } from "../../metrics/indicative.ts";
 import { hasOpenLoop, runWithLateDelays } from "../../metrics/method.ts";
-import { commitText, labelledBuildText } from "../../model/build.ts";
+import { commitText, describedStore } from "../../model/build.ts";
 import { formatDuration } from "../../model/format.ts";
 import { FLAME_STYLE } from "../difference/flame.ts";
 import { statusBadge } from "../document/badge.ts";
 import { reportPage } from "../document/frame.ts";
 import { type Html, html } from "../document/html.ts";
 import { stepHtml } from "../document/page.ts";
+import { provenanceHtml } from "../document/provenance.ts";
 import type { NextStep } from "../document/result.ts";
 import { qualifiedHeadline } from "../text/caveats.ts";
 import { indicativeText } from "../text/indicative.ts";
@@ -100,9 +101,10 @@ function buildOf({ samples: { environment } }: PairedRun): string {
 }
 
 function runCard({ letter, verdict, samples }: PairedRun): Html {
-  const [build, indicative] = [labelledBuildText(samples.environment), indicativeText(samples)];
-  return html`<article class="run-${letter.toLowerCase()}"><h2>${letter}: ${samples.environment.target}</h2>
-<p>${statusBadge(verdict.outcome.status)} ${qualifiedHeadline(verdict, verdict.outcome.reasons)}</p><p class="soft">${build === null ? "" : `Build ${build} · `}${samples.run}${indicative === null ? "" : `. Some latencies are ${indicative}`}</p></article>
+  const indicative = indicativeText(samples);
+  const provenance = provenanceHtml({ stores: [describedStore(samples.environment)], startedAt: samples.startedAt });
+  return html`<article class="run-${letter.toLowerCase()}"><h2>${letter}: ${samples.run}</h2><p>${provenance}</p>
+<p>${statusBadge(verdict.outcome.status)} ${qualifiedHeadline(verdict, verdict.outcome.reasons)}</p>${indicative === null ? null : html`<p class="soft">Some latencies are ${indicative}</p>`}</article>
 `;
 }
 

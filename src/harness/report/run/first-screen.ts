@@ -1,5 +1,7 @@
 /** The first screen of a run's page: the head that the terminal ends on, around the figure that proves it. */
+
 import type { AppRecord } from "../../apps/model/checks.ts";
+import { describedStore } from "../../model/build.ts";
 import { DOUBTS } from "../../model/doubts.ts";
 import { dumpedMembers, whyUnverified } from "../../model/events.ts";
 import { clip, formatDuration } from "../../model/format.ts";
@@ -91,7 +93,11 @@ export function firstScreen(
     page: {
       // The name of a test's plan only abbreviates its description.
       ...(plan.isOfTest ? { title: description || plan.name, description: "" } : { title: plan.name, description }),
-      about: `${samples.environment.target}, ${pathText(samples.environment)}${laterBuildsText(run)} · run ${samples.run} · ${samples.startedAt}`,
+      provenance: {
+        stores: [describedStore(samples.environment, `, ${pathText(samples.environment)}${laterBuildsText(run)}`)],
+        about: `run ${samples.run}`,
+        startedAt: samples.startedAt,
+      },
     },
     ...(run.isRunning && interimHead(verdict)),
   };

@@ -104,7 +104,7 @@ export const BACKDROP_EVENTS: readonly RunEvent["kind"][] = [
 ];
 
 /** The faults and leader changes behind a counterexample. A fault that never healed lasts until `endNs`. */
-export function backdropOf(events: readonly RunEvent[], endNs = Infinity): Pick<Axis, "bands" | "marks"> {
+export function backdropOf(events: readonly RunEvent[], endNs: number = Infinity): Pick<Axis, "bands" | "marks"> {
   return { bands: placedBands(events, endNs), marks: leaderMarks(events) };
 }
 
@@ -112,7 +112,7 @@ export function relistBands(events: readonly RunEvent[], runNs: number): readonl
   return relistSpans(events, runNs).map(({ startNs, endNs }) => ({ from: startNs, to: endNs, label: RELIST }));
 }
 
-export function leaderMarks(events: readonly RunEvent[]): readonly Mark[] {
+function leaderMarks(events: readonly RunEvent[]): readonly Mark[] {
   return events.flatMap((event): Mark[] =>
     event.kind === "leader"
       ? [{ at: event.atNs, kind: "note", label: `${event.member} leads term ${event.term}` }]

@@ -14,7 +14,7 @@ import {
 import type { Threshold } from "../../model/threshold.ts";
 import { formatTarget } from "../../plan/target.ts";
 import { FLAME_STYLE } from "../../report/difference/flame.ts";
-import type { Fact, NextStep, ResultDocument, ResultSection } from "../../report/document/result.ts";
+import type { Fact, NextStep, PagedDocument, ResultDocument, ResultSection } from "../../report/document/result.ts";
 import { saveResult } from "../../run/series/save-result.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
 import { type Revision, testedAs } from "../../targets/revision.ts";
@@ -57,7 +57,7 @@ export function saveBisection(bisection: Bisection, repeat: Repeat): Promise<Res
   return saveResult(document, { folder: () => bisection.session.folder, page: "bisect.html", json });
 }
 
-export function bisectionDocument(bisection: Bisection, repeat: Repeat): ResultDocument {
+export function bisectionDocument(bisection: Bisection, repeat: Repeat): PagedDocument {
   const { session, result, explanation } = bisection;
   const { folder, series } = session;
   const builds = triedBuilds(bisection);
@@ -76,6 +76,7 @@ export function bisectionDocument(bisection: Bisection, repeat: Repeat): ResultD
     good: targetText(bisection.lineage.divergedGood ?? session.good, bisection),
     bad: targetText(session.bad, bisection),
   };
+  const stores = Object.entries(ends).map(([end, name]) => ({ role: `${end} end`, name }));
   const resume = repeat({ ...ends, resume: [folder] });
   const footer: Fact[] = answer.cause === "too-few-runs" ? [["resume", resume]] : [];
   const missed = unfollowedOf(bisection);
@@ -99,7 +100,7 @@ export function bisectionDocument(bisection: Bisection, repeat: Repeat): ResultD
     evidence,
     sections,
     terminal: { footer },
-    page: { style: FLAME_STYLE },
+    page: { provenance: { stores, about: "bisection" }, style: FLAME_STYLE },
   };
 }
 

@@ -1,5 +1,6 @@
 /** The main loop of the fuzzer: it splits the budget between running random plans and shrinking failures. */
 
+import { distinctStores, type TestedStore } from "../../model/build.ts";
 import { type Failure, failureKey } from "../../model/failure.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { SeriesRun } from "../../policy/series.ts";
@@ -71,6 +72,8 @@ export interface HuntResult {
   /** The checks that only one run had. */
   readonly drawnOnce: readonly string[];
   readonly coverage: readonly Coverage[];
+  /** The builds that the runs tested. Absent if none of them had a verdict. */
+  readonly stores?: readonly TestedStore[];
   /** The coverage of the lock sites by this hunt and the earlier ones. Absent if none is known. */
   readonly sweeps?: readonly SweepProgress[];
   /** The same for the file sites. */
@@ -100,6 +103,7 @@ export class HuntTally {
   /** For each check: how many runs had it, and in how many of them it had nothing to check. */
   readonly #uses = new Map<string, CheckUse>();
   #coverage: readonly Coverage[] = [];
+  #stores: readonly TestedStore[] = [];
   #pairs: readonly Pair[] = [];
   #activities: readonly string[] = [];
 
@@ -122,6 +126,7 @@ export class HuntTally {
       ...(fileSweeps.length > 0 && { fileSweeps }),
       ...(fileKills !== null && { fileKills }),
       ...(this.#pairs.length > 0 && { pairs: { possible: this.#pairs.length, unmet } }),
+      ...(this.#stores.length > 0 && { stores: this.#stores }),
       groups: this.#groups.all,
       kinds,
       idle,
@@ -145,6 +150,7 @@ export class HuntTally {
     const ofPlan = found.filter((problem) => !isStall(problem));
     this.#counts.plans++;
     this.#coverage = mergeCoverage([...this.#coverage, ...(one.coverage ?? [])]);
+    this.#stores = distinctStores([...this.#stores, ...(one.stores ?? [])]);
     if (one.status === "PASS") this.#counts.passed++;
     else if (ofPlan.length > 0) this.#counts.failed += Number(!ofPlan.every(isExpected));
     else if (one.unproven.length > 0 && isMostlyExercised(one)) this.#counts.partial++;

@@ -3,6 +3,7 @@
 import { existsSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { shellLine } from "../../../base/shell-word.ts";
+import { buildText, testedStoreOf } from "../../model/build.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { EnvironmentError, isFullDisk } from "../../model/exit.ts";
 import { type Failure, failureText } from "../../model/failure.ts";
@@ -105,7 +106,13 @@ export class TrialRunner {
     const record = { plan, folder, ...trialOf(verdict, events, series.isInterrupted || events.some(trial.endsAt)) };
     const isKept = record.status === "FAIL" || record.failures.length > 0 || record.doubts.length > 0;
     if (!isKept) rmSync(folder, { recursive: true, force: true });
-    return { ...record, coverage: coverageOfRun({ plan, events, verdict, samples: result.samples }, registry) };
+    const { samples } = result;
+    const others = (samples.environment.otherBuilds ?? []).map((build) => ({
+      role: "upgrade",
+      name: buildText(build),
+    }));
+    const stores = [testedStoreOf(samples.environment), ...others];
+    return { ...record, stores, coverage: coverageOfRun({ plan, events, verdict, samples }, registry) };
   }
 
   /** Tells a plan that cannot be set up from a target that cannot start. Any verdict shows that it can. */

@@ -1,5 +1,6 @@
 /** A trial is one run of a plan, reduced to how it failed. */
 
+import type { TestedStore } from "../../model/build.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { SIGNAL_EXITS } from "../../model/exit.ts";
 import type { Failure } from "../../model/failure.ts";
@@ -33,6 +34,8 @@ export interface TrialRecord extends Trial {
   readonly idle: readonly string[];
   /** What the run exercised. Absent if it ended without a verdict. */
   readonly coverage?: readonly Coverage[];
+  /** The store, and any builds that its faults were to switch to. Absent if it ended without a verdict. */
+  readonly stores?: readonly TestedStore[];
   /** The run's folder, or "" if it ended without one. It is deleted if the run has no failure or doubt. */
   readonly folder: string;
 }

@@ -6,7 +6,7 @@ import { factsOfError, isSystemError } from "../../model/exit.ts";
 import { withEvidence } from "../../model/outcome.ts";
 import { nextStepsOf } from "../../report/document/head.ts";
 import { resultPage } from "../../report/document/page.ts";
-import type { ResultDocument } from "../../report/document/result.ts";
+import type { PagedDocument, ResultDocument } from "../../report/document/result.ts";
 import { withPublicSettingsAdvice } from "../../report/document/withheld.ts";
 import { redact } from "../../secrets/known.ts";
 import { RunError } from "../error.ts";
@@ -26,14 +26,14 @@ interface ResultFiles {
  * Writes the files, and returns the document with the path of its page. If they cannot be written, the result may have
  * taken hours and is still valid: it is returned with that error as evidence, so that it cannot be a pass.
  */
-export async function saveResult(document: ResultDocument, files: ResultFiles): Promise<ResultDocument> {
+export async function saveResult(document: PagedDocument, files: ResultFiles): Promise<ResultDocument> {
   let folder: string | undefined;
   try {
     folder = files.folder();
     const { json, page, linked } = files;
     if (json !== undefined) replaceFile(join(folder, json[0]), `${JSON.stringify(redact(json[1]), null, 2)}\n`);
     const report = join(folder, page);
-    replaceFile(report, await resultPage(withPublicSettingsAdvice(redact(document))));
+    replaceFile(report, await resultPage(withPublicSettingsAdvice(redact(dated(document)))));
     await linked?.();
     return { ...document, report };
   } catch (error) {
@@ -47,4 +47,10 @@ export async function saveResult(document: ResultDocument, files: ResultFiles): 
     const proof = [document.headline, ...(document.proof ?? [])];
     return { ...document, ...evidence, outcome, headline: summary, proof, next: nextStepsOf(outcome) };
   }
+}
+
+/** The document with the start of the command as the date of its page, unless it has a date of its own. */
+export function dated({ page, ...document }: PagedDocument): PagedDocument {
+  const { startedAt = new Date(performance.timeOrigin).toISOString() } = page.provenance;
+  return { ...document, page: { ...page, provenance: { ...page.provenance, startedAt } } };
 }

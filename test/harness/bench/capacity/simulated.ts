@@ -181,6 +181,7 @@ function samplesOf(plan: Plan, rate: number, behaviour: Behaviour): Samples {
       ...requalified({}, saturated),
       faultlineVersion: "0",
       target: "a simulated store",
+      build: { version: "0.1.0", commit: "f09421d0123", dirty: false },
       proxy: "none",
       path: "direct",
       ...(behaviour.roundTrips && { roundTrips: behaviour.roundTrips }),

@@ -104,7 +104,7 @@ test("the measured round trip stands beside the requested one, with one warning 
   const documentWith = async (extraRttMs: number) =>
     readModesDocument(await measured({ delaysMs: [0.25, 0.6] }, [], { extraRttMs }), "faultline bench", "out");
   const near = await documentWith(0.25);
-  assert.match(near.page.about, /round trips of 1\.2 ms \(measured 1\.45 ms before the load\)/);
+  assert.match(near.page.provenance.about, /round trips of 1\.2 ms \(measured 1\.45 ms before the load\)/);
   assert.deepEqual(headOf(near).warnings, []);
   assert.match(headOf(await documentWith(2)).warnings.join("\n"), /^ts: .* 3\.2 ms instead of 1\.2 ms.*$/);
 });

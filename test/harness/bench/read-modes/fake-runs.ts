@@ -208,6 +208,8 @@ export function runOf(
   const farOff = roundTripWarning(roundTrips, plannedPath(plan));
   const environment = {
     ...machine,
+    target: "etcd-ts",
+    build: { version: "0.1.0", commit: "f09421d0123", dirty: false },
     proxy,
     path: plannedPath(plan),
     roundTrips,

@@ -72,7 +72,7 @@ test("unasked, shrink says that only a threshold failed, and prints the command 
   writeFileSync(join(folder, "verdict.json"), JSON.stringify(verdictWith(PLAN, { "put.run.outage": 8 })));
   writeFileSync(join(folder, "events.jsonl"), "");
   const series = new Series(new FakeContext());
-  const result = { reportPath: join(folder, "report.html"), samples: {} };
+  const result = { reportPath: join(folder, "report.html"), samples: { environment: { target: "etcd-ts" } } };
   const runs = t.mock.method(series, "run", () => Series.prototype.run.call(series, "", async () => result));
   const request = { source: "bug.yaml", plan: PLAN, runsMax: 9, commandWith: (check) => `shrink --check ${check}` };
   await assert.rejects(shrinkRun(request, new TrialRunner(series, { registry: BUILT_IN })), {

@@ -1,11 +1,12 @@
 /** The result of `bench capacity`, as a document. */
 
 import { join } from "node:path";
+import { testedStoreOf } from "../../../model/build.ts";
 import type { Capacity, CapacityResult, RateStep } from "../../../model/capacity.ts";
 import { coresText } from "../../../model/cores.ts";
 import { formatDuration, formatMetric, formatRate, NO_VALUE } from "../../../model/format.ts";
 import { type Html, html } from "../../../report/document/html.ts";
-import type { Block, Fact, ResultDocument, ResultSection } from "../../../report/document/result.ts";
+import type { Block, Fact, PagedDocument, ResultDocument, ResultSection } from "../../../report/document/result.ts";
 import { type Column, dataTable, factTable } from "../../../report/document/table.ts";
 import { noteCaveats } from "../../../report/text/caveats.ts";
 import { environmentRemarks } from "../../../report/text/environment.ts";
@@ -48,10 +49,14 @@ const STEP_COLUMNS: readonly (Column | string)[] = [
 export const CAPACITY_PAGE = "capacity.html";
 
 /** `folder` is the benchmark's, which holds the page and the folders of the runs. */
-export function capacityDocument(result: CapacityResult, folder: string): ResultDocument {
+export function capacityDocument(result: CapacityResult, folder: string): PagedDocument {
   const { outcome, headline, command, plan, startedAt, searches } = result;
   const targets = searches.map(({ target }) => target);
   const shortened = new TargetNames(targets).shorten(result);
+  const stores = searches.map(({ target, environment }) => ({
+    ...testedStoreOf(environment ?? { target }),
+    ...(new Set(targets).size > 1 && { role: target }),
+  }));
   const failed = failedSteps(searches).map(({ run }): Fact => ["failed", join(folder, run)]);
   const bottlenecks = searches.flatMap((search) => (isGridded(search) ? [] : (bottleneckOf(search) ?? [])));
   return {
@@ -64,7 +69,11 @@ export function capacityDocument(result: CapacityResult, folder: string): Result
     targets,
     json: { ...result, report: join(folder, CAPACITY_PAGE) },
     terminal: { footer: failed },
-    page: { about: `capacity of plan ${plan} · ${startedAt}`, proof: pageProof(shortened), style: STYLE },
+    page: {
+      provenance: { stores, about: `capacity of plan ${plan}`, startedAt },
+      proof: pageProof(shortened),
+      style: STYLE,
+    },
     sections: [
       { only: ["terminal", "markdown"], blocks: [{ columns: SUMMARY_COLUMNS, rows: searches.map(summaryRow) }] },
       ...bottlenecks.map(

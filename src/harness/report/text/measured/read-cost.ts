@@ -92,7 +92,7 @@ export function staleReads({ checks }: Verdict): readonly Finding[] {
 
 export function isStaleLinearizableRead(
   check: Pick<CheckResult, "check"> | null,
-  finding: Pick<Finding, "class">,
+  finding: { readonly class?: Finding["class"] | undefined },
 ): boolean {
   return check?.check === "linearizable" && finding.class === "stale read";
 }

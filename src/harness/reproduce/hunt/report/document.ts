@@ -5,7 +5,7 @@ import { failureText, isLogged } from "../../../model/failure.ts";
 import { capitalize, clip, formatCount, formatPercent, plural } from "../../../model/format.ts";
 import { issueUrl, matchText } from "../../../model/known-bug.ts";
 import { headlineOf, type Outcome } from "../../../model/outcome.ts";
-import type { NextStep, ResultDocument, Text } from "../../../report/document/result.ts";
+import type { NextStep, PagedDocument, Text } from "../../../report/document/result.ts";
 import { qualifiedSummary } from "../../../report/text/caveats.ts";
 import { redact } from "../../../secrets/known.ts";
 import type { FileKills, SiteShare } from "../feedback/site-sweep.ts";
@@ -25,7 +25,7 @@ interface HuntSetup {
   readonly commandOf: (group: CauseGroup) => string;
 }
 
-export function huntDocument(result: TargetHuntResult, outcome: Outcome, setup: HuntSetup): ResultDocument {
+export function huntDocument(result: TargetHuntResult, outcome: Outcome, setup: HuntSetup): PagedDocument {
   const { target, seed } = setup;
   const { groups, plans } = result;
   const failing = groups.find(({ isWaived }) => !isWaived);
@@ -55,7 +55,7 @@ export function huntDocument(result: TargetHuntResult, outcome: Outcome, setup: 
       ...remarks,
     ],
     // The page has a table of the findings above these.
-    page: { proof: remarks },
+    page: { provenance: { stores: result.stores ?? [{ name: target }] }, proof: remarks },
     ...(followed && { next: stepsFor(followed, setup) }),
     evidence: [
       ...others.filter((reason) => !doubts.includes(reason)),

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { formatDuration } from "../../../model/format.ts";
 import { type Evidence, withEvidence } from "../../../model/outcome.ts";
-import type { ResultDocument } from "../../../report/document/result.ts";
+import type { PagedDocument, ResultDocument } from "../../../report/document/result.ts";
 import { INCIDENT_STYLE } from "../../../report/run/incidents/style.ts";
 import { makeRunFolder } from "../../../run/folder.ts";
 import { saveResult } from "../../../run/series/save-result.ts";
@@ -44,7 +44,7 @@ export class HuntPage {
   }
 
   /** Saves the result so far, never as a pass, if that is due. Only `save` reports a file that it cannot write. */
-  async refresh(result: TargetHuntResult, documentOf: (result: TargetHuntResult) => ResultDocument): Promise<void> {
+  async refresh(result: TargetHuntResult, documentOf: (result: TargetHuntResult) => PagedDocument): Promise<void> {
     const now = { atMs: performance.now(), groups: result.groups.length };
     if (now.groups === this.#refreshed.groups && now.atMs - this.#refreshed.atMs < REFRESH_MS) return;
     this.#refreshed = now;
@@ -56,7 +56,7 @@ export class HuntPage {
   }
 
   /** Returns `document` with the path of the page, or with the error as evidence, as `saveResult` does. */
-  async save(result: TargetHuntResult, document: ResultDocument): Promise<ResultDocument> {
+  async save(result: TargetHuntResult, document: PagedDocument): Promise<ResultDocument> {
     const { registry, target, command } = this.#options;
     const { outcome } = document;
     const startedAt = this.#startedAt.toISOString();
@@ -64,12 +64,12 @@ export class HuntPage {
     const summary: HuntSummary = { version: 1, target, startedAt, title, outcome };
     const unreached = unreachedIn(result.coverage, registry);
     const took = formatDuration((performance.now() - this.#startMs) * 1e6);
-    const page: ResultDocument = {
+    const page: PagedDocument = {
       ...document,
       command,
       page: {
-        about: `hunt on ${target}, ${startedAt}, ${took}`,
-        proof: [findingsTable(result) ?? faultBars(result.coverage), ...(document.page?.proof ?? [])],
+        provenance: { ...document.page.provenance, about: `hunt of ${took}`, startedAt },
+        proof: [findingsTable(result) ?? faultBars(result.coverage), ...(document.page.proof ?? [])],
         style: INCIDENT_STYLE + COVERAGE_STYLE,
       },
       sections: [
