@@ -112,10 +112,18 @@ ${planDetails(group, registry)}
 }
 
 /** The evidence is that of a random plan, whose faults the smallest plan may not have. */
-function exampleLine({ first, after, divergence }: CauseGroup): Html {
+function exampleLine(group: CauseGroup): Html {
+  const { first } = group;
+  return html`<p class="breakdown">This example is from the run ${runLink(first)}, with ${sizeText(first.plan)}.${whenHtml(group)}</p>`;
+}
+
+function whenHtml({ first, after, divergence, counterexample }: CauseGroup): Html | null {
   // The figure of diverged members has the faults of each.
-  const when = after === undefined || divergence !== undefined ? null : html` It came ${precedingHtml(after)}.`;
-  return html`<p class="breakdown">This example is from the run ${runLink(first)}, with ${sizeText(first.plan)}.${when}</p>`;
+  if (divergence !== undefined) return null;
+  if (after !== undefined) return html` It came ${precedingHtml(after)}.`;
+  const wrong = counterexample?.steps[counterexample.conflict.wrong];
+  const firstFault = first.events?.find(({ kind }) => kind === "fault-injected");
+  return wrong && firstFault && wrong.endNs < firstFault.atNs ? html` It came <b>before the first fault</b>.` : null;
 }
 
 function sizeText({ members, faults }: Plan): string {

@@ -192,3 +192,10 @@ test("a counterexample has the faults of its run, also if the smallest plan need
     /from the run hunt-7 , with 3 members and 1 fault\. It came 2\.0 s after partition began .* partition \(n1\) .* The smallest plan has 3 members and no fault, so the failure needs none of the example's faults/,
   );
 });
+
+test("a counterexample from before the faults of its run says so", async () => {
+  const { counterexample } = STALE_READ;
+  const events = [{ kind: "fault-injected", atNs: 8e9, fault: "kill", members: ["n1"], description: "" }];
+  const { page } = await saved(resultOf({ ...failed("a new cause", [CRASH], { counterexample }), events }));
+  assert.match(page, /It came <b>before the first fault<\/b>/);
+});
