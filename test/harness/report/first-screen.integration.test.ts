@@ -1,4 +1,5 @@
 /** In Chromium, every kind of page shows its verdict and the picture or table that proves it without scrolling. */
+
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -12,6 +13,7 @@ import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../../src/harness/store
 import { RESULTS } from "../../commands/golden/results.ts";
 import { VERDICTS } from "../../commands/golden/screens.ts";
 import { chromiumPath, Page } from "../../support/chromium.ts";
+import { nightlyCases } from "../../support/nightly.ts";
 import { temporaryFolder } from "../../support/resources.ts";
 import { CRASH, documentOf, failed, PASSED, pageIn, resultOf } from "../reproduce/hunt/report/pages.ts";
 import { generatedHistory } from "./dashboard/generated.ts";
@@ -100,5 +102,51 @@ test("a page opens on its verdict and its proof", { skip: NO_BROWSER }, async (t
       await page.open(url, PHONE);
       await fitsItsWindow(page);
     });
+  assert.deepEqual(page.errors, []);
+});
+
+const SCREENS = [LAPTOP, { ...LAPTOP, width: 1100 }, PHONE];
+
+/** Evaluates to the share of their box's width that each row of these elements takes. */
+const rowsOf = (selector: string): string => `[...Map.groupBy(
+    document.querySelectorAll("header ${selector}"), (one) => Math.round(one.getBoundingClientRect().top)).values()]
+  .map((row) => (row.at(-1).getBoundingClientRect().right - row[0].getBoundingClientRect().left) /
+    row[0].parentElement.clientWidth)`;
+
+/** Evaluates to whether the key "new leader" shares its line with the key of the fault. */
+const IS_KEY_ACCOMPANIED = `(() => {
+  const [note, band] = ["note", "band"].map((key) => document.querySelector("header .keys ." + key).getBoundingClientRect());
+  return Math.abs(note.top - band.top) < 8;
+})()`;
+
+const CLIPPED_VALUES = `[...document.querySelectorAll("header .tile")]
+  .filter((tile) => tile.scrollWidth > tile.clientWidth).map((tile) => tile.innerText)`;
+
+/** A passed run with a further tile for each of `apps`, whose fault has a description of `words`. */
+async function crowdedRun(apps: number, words: number): Promise<string> {
+  const failovers = Array.from({ length: apps }, (_, i) => ({ app: `controller-${i}`, count: 2, maxNs: 1.5e9 }));
+  const events = RUN.events.map((event) =>
+    event.kind === "fault-injected" ? { ...event, description: "word ".repeat(words) } : event,
+  );
+  const samples = { ...RUN.samples, failovers };
+  return writeReport(await folderOf({ ...RUN, events, samples, verdict: VERDICTS["a pass"] }));
+}
+
+test("no tile, chart or key of the first screen is left in a nearly empty row", { skip: NO_BROWSER }, async (t) => {
+  const page = new Page(chromiumPath() as string);
+  t.after(() => page.close());
+  const crowded = [3, ...nightlyCases([0, 1, 2, 4, 6])].map((apps) => crowdedRun(apps, 4 + 3 * apps));
+  for (const file of ["reports/example/report.html", ...(await Promise.all(crowded))])
+    for (const screen of SCREENS) {
+      await page.open(pathToFileURL(file).href, screen);
+      const where = `${file} at ${screen.width} px`;
+      for (const selector of [".tile", ".leading .plot"]) {
+        const rows = (await page.evaluate(rowsOf(selector))) as number[];
+        assert.ok(rows.length > 0 && rows.every((share) => share > 0.6), `${selector} in ${where}: ${rows}`);
+      }
+      assert.deepEqual(await page.evaluate(CLIPPED_VALUES), [], where);
+      assert.equal(await page.evaluate(IS_KEY_ACCOMPANIED), true, where);
+      await fitsItsWindow(page);
+    }
   assert.deepEqual(page.errors, []);
 });

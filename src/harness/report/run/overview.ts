@@ -27,6 +27,7 @@ import { evidenceLabel } from "../document/head.ts";
 import { type Html, html } from "../document/html.ts";
 import { styled } from "../document/result.ts";
 import { dataTable } from "../document/table.ts";
+import { tileGrid } from "../document/tiles.ts";
 import { acceptedErrorsText } from "../text/accepted-errors.ts";
 import { comparisonTexts, onlyClassOf } from "../text/comparison.ts";
 import { environmentRemarks } from "../text/environment.ts";
@@ -54,6 +55,8 @@ import { brokenRunLimit } from "./caveats.ts";
 import { classDot } from "./intervals.ts";
 import { type Period, periodTitle, STALENESS_COLUMN, widePeriods } from "./periods.ts";
 
+const TILES_PER_ROW_MAX = 6;
+
 const CONDITION_LABELS = {
   healthy: ["before faults", "Before the first fault"],
   faults: ["during faults", "While any fault was active"],
@@ -72,12 +75,12 @@ ${[...notes].map((text) => html`<p class="soft after">Note: ${text}</p>`)}`;
 }
 
 /** The few values that sum up a run. */
-export function tileRow(samples: Samples, verdict: Verdict, scope: Scope | null): Html {
+export function tileRow(samples: Samples, verdict: Verdict, scope: Scope | null): Html | null {
   if (scope === null) return html`<p>No phase was measured.</p>`;
   const shown = hasRequests(samples, scope)
     ? tiles(samples, verdict, scope)
     : [...restoreTiles(samples), ...failoverTiles(samples)];
-  return html`<div class="overview"><div class="tiles">${shown}</div></div>`;
+  return tileGrid(shown, TILES_PER_ROW_MAX);
 }
 
 /** A plan that only runs applications has none. */

@@ -16,7 +16,6 @@ header .verdict { font-size: 19px; line-height: 1.35; margin: 10px 0 6px; } .ver
 .overview { display: flex; flex-wrap: wrap; gap: 12px; margin-top: 16px; }
 .sides { overflow: hidden; } .sides th { background: color-mix(in srgb, var(--line) 40%, transparent); } .modes.sides td { padding-block: 2px; }
 @media screen and (max-width: 820px) { .sides th, .sides td { white-space: normal; } }
-.overview .tiles { flex: 1; margin: 0; grid-template-columns: repeat(auto-fit, minmax(160px, 1fr)); }
 .passed, .passed ul { display: flex; flex-wrap: wrap; gap: 2px 20px; font-size: 13px; } .passed { margin: 6px 0; }
 .passed > a { min-width: 8.5em; } .passed ul { flex: 1 1 300px; margin: 0; padding: 0; list-style: none; } .passed span { white-space: nowrap; }
 .impacts { display: grid; grid-template-columns: auto 1fr; gap: 2px 12px; margin: 8px 0; padding: 2px 0 2px 10px; border-left: 3px solid var(--unknown); font-size: 14px; }
@@ -25,10 +24,10 @@ header .verdict { font-size: 19px; line-height: 1.35; margin: 10px 0 6px; } .ver
 header .incident { padding-block: 10px 4px; margin: 10px 0; } .incident pre.log { max-height: 260px; white-space: pre; margin: 8px 0; background: var(--page); }
 .modes th:first-child { color: var(--ink); overflow-wrap: anywhere; } .scripted header .zoom { position: static; }
 #lanes .span { text-shadow: 0 0 2px var(--card), 0 0 2px var(--card); }
-.overview .tile { padding: 9px 14px; } .overview .tile span { display: block; } .overview .tile b { font-size: 24px; }
-header .overview { margin: 8px 0; } header .overview .tile { padding: 6px 10px; border: 0; }
-header .overview .tiles:not(:empty) { display: flex; flex-wrap: wrap; gap: 0 20px; background: var(--card); border: 1px solid var(--line); border-radius: 8px; }
-header .overview .tile b { font-size: 20px; } header .tile span { font-size: 12px; } header .tile .remark { color: var(--ink); font-size: 13px; }
+.tiles { grid-template-columns: repeat(var(--columns), auto); gap: 0 12px; background: var(--card); border: 1px solid var(--line); border-radius: 8px; }
+.tiles .tile { padding: 6px 10px; border: 0; } .tiles .tile b { font-size: 20px; white-space: nowrap; }
+.tiles .tile span { display: block; font-size: 12px; } .tiles .tile .remark { color: var(--ink); font-size: 13px; line-height: 1.35; }
+@media screen and (max-width: 820px) { .tiles { grid-template-columns: 1fr 1fr; gap: 0; } .tile:first-child:nth-last-child(odd) { grid-column: 1 / -1; } }
 .modes { flex: 1 1 440px; width: auto; border-collapse: separate; border-spacing: 0; border-radius: 8px; } .modes td:first-child { color: var(--soft); }
 .modes td.state { text-align: center; font-weight: 600; }
 .modes td, .modes th { padding: 4px 8px; } .contents { gap: 12px; font-size: 13px; } header p > a { white-space: nowrap; }
@@ -39,7 +38,7 @@ header .overview .tile b { font-size: 20px; } header .tile span { font-size: 12p
 @media (min-width: 821px) { .data td.name:has(.badge), .effects .data td.name { width: 1%; padding-right: 24px; white-space: nowrap; } }
 @media screen and (max-width: 820px) { .data td, .data th { padding: 0; } }
 @media screen and (max-width: 500px) {
-  .overview, .overview .tiles { gap: 8px; } .overview .tile { padding: 8px 10px; } .overview .tile b { font-size: 20px; }
+  .overview { gap: 8px; }
   .modes td, .modes th { padding: 3px 4px; white-space: normal; font-size: 11px; } .modes td:first-child { width: 1%; }
   header { font-size: 14px; } header .verdict { font-size: 16px; } h1.described span { display: block; margin: 0; font-size: 14px; } .scripted header .zoom { display: none; }
 }

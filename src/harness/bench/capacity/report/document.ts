@@ -8,6 +8,7 @@ import { formatDuration, formatMetric, formatRate, NO_VALUE } from "../../../mod
 import { type Html, html } from "../../../report/document/html.ts";
 import type { Block, Fact, PagedDocument, ResultDocument, ResultSection } from "../../../report/document/result.ts";
 import { type Column, dataTable, factTable } from "../../../report/document/table.ts";
+import { tileGrid } from "../../../report/document/tiles.ts";
 import { noteCaveats } from "../../../report/text/caveats.ts";
 import { environmentRemarks } from "../../../report/text/environment.ts";
 import { latencyText, MARK_LEGEND } from "../../../report/text/indicative.ts";
@@ -27,7 +28,7 @@ import {
 } from "./text.ts";
 
 const STYLE = `${HEAT_STYLE}
-.tiles { grid-template-columns: repeat(auto-fit, minmax(min(100%, 260px), 1fr)); } .tile span { display: block; overflow-wrap: anywhere; }
+@media screen and (max-width: 820px) { .tiles { grid-template-columns: 1fr; } } .tile span { display: block; overflow-wrap: anywhere; }
 .plots.compact { grid-template-columns: repeat(auto-fit, minmax(min(100%, 420px), 1fr)); }
 header .plots.compact { grid-template-columns: repeat(auto-fit, minmax(250px, 1fr)); } header .plot { padding-left: 10px; --gutter: 48px; }
 header .canvas .limit { justify-content: start; } header code { display: inline-block; }
@@ -45,6 +46,8 @@ const STEP_COLUMNS: readonly (Column | string)[] = [
   "checks",
   { title: "result", kind: "text" },
 ];
+
+const TILES_PER_ROW_MAX = 4;
 
 export const CAPACITY_PAGE = "capacity.html";
 
@@ -179,7 +182,7 @@ function pageProof(result: CapacityResult): readonly (Block | null)[] {
     ...[...new Set([...warnings, ...notes])].map((text) => ({ text, style: "warning" }) as const),
     hasGrid
       ? heatMaps(result, (search) => anchorOf(search, searches))
-      : html`<div class="tiles">${searches.map(tile)}</div>`,
+      : tileGrid(searches.map(tile), TILES_PER_ROW_MAX),
     curves,
     curves && { text: CURVES_NOTE, style: "soft" },
   ];

@@ -42,7 +42,7 @@ export const PANEL_STYLE = `
 :is(.panel, .leading .plot) :is(.keys, .labels) { display: none; } :is(.panel, .leading) .canvas svg { clip-path: inset(-1px -1px -4px); }
 .leading .plots.compact { margin: 0; } .leading .plot { padding: 8px 20px 4px 10px; --gutter: 46px; } .leading .canvas .curve { stroke-width: 2; }
 .leading figcaption { margin: 0 0 12px 4px; } .leading .plot h3 { display: block; }
-.panel-keys .keys { margin: 8px 0 6px; font-size: 14px; } .panel-keys .keys .band { height: 12px; background: var(--band); border-top: 2px solid var(--band-edge); vertical-align: -1px; }
+.panel-keys .keys { margin: 8px 0 6px; } .panel-keys .election { margin-right: 12px; white-space: nowrap; } .panel-keys .keys .band { height: 12px; background: var(--band); border-top: 2px solid var(--band-edge); vertical-align: -1px; }
 .panel-keys .keys .note { width: 0; height: 12px; border: 0; border-left: 1px dashed; vertical-align: -1px; }
 `;
 
@@ -161,10 +161,14 @@ function faultNames(faults: readonly Band[]): string {
 /** One legend for all panels, which are too narrow for labels of their own. */
 function legendOf(groups: readonly MemberGroup[], axis: Axis, faultText: string, faults: number): Html {
   const hasElection = axis.marks?.some(({ kind, at }) => kind === "note" && overlaps({ from: at, to: at }, axis));
+  const election = hasElection ? html`<span class="election"><i class="note"></i>new leader</span> ` : null;
+  const fault = axis.bands?.length
+    ? html`<i class="band"></i>${faultText}`
+    : html`${plural(faults, "fault")}, too many to draw`;
+  // The marks wrap as one item, with the long text last, so that the short one is never left on a line of its own.
   const keys = [
     ...groups.map(({ label, colour }) => html`<i style="color:${colour}"></i>${label}`),
-    axis.bands?.length ? html`<i class="band"></i>${faultText}` : html`${plural(faults, "fault")}, too many to draw`,
-    ...(hasElection ? [html`<i class="note"></i>new leader`] : []),
+    html`${election}${fault}`,
   ];
   return html`<div class="panel-keys of-lines"><ul class="keys">${keys.map((key) => html`<li>${key}</li>`)}</ul></div>`;
 }
