@@ -135,7 +135,7 @@ async function crowdedRun(apps: number, words: number): Promise<string> {
 test("no tile, chart or key of the first screen is left in a nearly empty row", { skip: NO_BROWSER }, async (t) => {
   const page = new Page(chromiumPath() as string);
   t.after(() => page.close());
-  const crowded = [3, ...nightlyCases([0, 1, 2, 4, 6])].map((apps) => crowdedRun(apps, 4 + 3 * apps));
+  const crowded = [3, ...nightlyCases(0, 1, 2, 4, 6)].map((apps) => crowdedRun(apps, 4 + 3 * apps));
   for (const file of ["reports/example/report.html", ...(await Promise.all(crowded))])
     for (const screen of SCREENS) {
       await page.open(pathToFileURL(file).href, screen);

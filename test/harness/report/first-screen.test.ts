@@ -64,7 +64,7 @@ test("the panels show what the fault did to each read mode and to writes, on eac
   assert.deepEqual(levelsOf(panels, "put-rate", 6.5, 8), { "n1 (hit by the fault)": 0, "the others": 53 });
   assert.deepEqual(levelsOf(panels, "put-mean", 6.5, 8), { "n1 (hit by the fault)": null, "the others": 6e6 });
   assert.deepEqual(levelsOf(panels, "get-serializable-rate", 5, 8), { "n1 (hit by the fault)": 27, "the others": 27 });
-  assert.match(textOf(panels), /n1 \(hit by the fault\) the others partition: .* new leader /);
+  assert.match(textOf(panels), /n1 \(hit by the fault\) the others new leader partition: /);
 });
 
 test("if the faults hit different members, each is on the hit side until it has rejoined", async () => {
