@@ -58,6 +58,7 @@ const MODULES = [
   "src/etcdctl/entry.ts",
   "src/toxiproxy",
   "src/harness/model",
+  "src/harness/invocation.ts",
   "src/harness/policy",
   "src/harness/secrets",
   "src/harness/stats",
@@ -101,6 +102,7 @@ type Module = (typeof MODULES)[number];
 const ETCD_MODEL: readonly Module[] = ["src/etcd/model.ts", "src/etcd/errors.ts", "src/etcd/knobs.ts"];
 /** Hosting has three layers: a runtime may import the cluster, and both may import the targets. */
 const HOSTING: readonly Module[] = [
+  "src/harness/invocation.ts",
   "src/harness/secrets",
   "src/harness/plan",
   "src/mutants/names.ts",
@@ -115,6 +117,7 @@ const HOSTING: readonly Module[] = [
 ];
 /** A run in this process, and its parts. */
 const LOCAL_RUN: readonly Module[] = [
+  "src/harness/invocation.ts",
   "src/harness/secrets",
   "src/harness/load",
   "src/harness/plugins",
@@ -317,6 +320,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   ],
   "src/toxiproxy": ["src/base", "src/env", "src/env/node", "src/bundle"],
   "src/harness/model": [],
+  "src/harness/invocation.ts": ["src/base"],
   "src/harness/policy": ["src/base", "src/harness/model"],
   "src/harness/secrets": ["src/base", "src/harness/host", "src/harness/model"],
   "src/harness/stats": ["src/base", "src/harness/model"],
@@ -398,6 +402,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/harness/checks",
   ],
   "src/harness/report": [
+    "src/harness/invocation.ts",
     "src/harness/policy",
     "src/harness/secrets",
     "src/base",
@@ -430,6 +435,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/harness/registry.ts",
   ],
   "src/harness/run": [
+    "src/harness/invocation.ts",
     "src/harness/patterns",
     "src/harness/diagnosis",
     "src/harness/secrets",
@@ -509,6 +515,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   ],
   "src/mutants/gofail-endpoint.ts": ["src/mutants"],
   "src/library": [
+    "src/harness/invocation.ts",
     "src/base",
     "src/env",
     "src/env/node",

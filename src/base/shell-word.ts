@@ -12,9 +12,14 @@ export function shellLine(program: string, args: readonly string[]): string {
 
 /** The words of a line that `shellLine` wrote. Null for any other line, to which a shell may give another meaning. */
 export function shellWords(line: string): readonly string[] | null {
-  const quoted = line.match(/(?:'[^']*'|\\'|[^ '\\]+)+/g) ?? [];
-  const words = quoted.map((word) => word.replace(/'([^']*)'|\\(')/g, "$1$2"));
+  const words = looseWords(line);
   return words.map(shellWord).join(" ") === line ? words : null;
+}
+
+/** Splits any line at the spaces outside single quotes. No other character has a meaning. */
+export function looseWords(line: string): readonly string[] {
+  const quoted = line.match(/(?:'[^']*'|\\'|[^ '\\]+)+/g) ?? [];
+  return quoted.map((word) => word.replace(/'([^']*)'|\\(')/g, "$1$2"));
 }
 
 /** A path in a form that no program takes for an option. */

@@ -114,7 +114,6 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
     budgetMs: options.budget,
     reportsDir: options.out,
     resume,
-    pluginArguments: line.words(PLUGIN_OPTIONS),
   };
   const whyNot = "in which bisect cannot fetch its builds: compare two of them with `faultline fixed`";
   await enterPrivateNetwork([loaded], { reportsDir: options.out, whyNot });

@@ -83,8 +83,7 @@ async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promi
     throw new CommandError("faultline: the plan's target is an external cluster; name builds with --old and --new");
   const failure = chooseFollowed(options.plan, recordedTrial(options.plan), plan, check);
   const known = { failure, check, oldRate: options.oldRate ?? null };
-  const pluginArguments = line.words(PLUGIN_OPTIONS);
-  const trials = { registry, reportsDir: options.out, pluginArguments, endsAt: endingAt(failure, check) };
+  const trials = { registry, reportsDir: options.out, endsAt: endingAt(failure, check) };
   const both = [plans.old, plans.new].map((one) => ({ plan: one, registry }));
   await enterPrivateNetwork(both, { reportsDir: options.out });
   return await withSeriesContext("stopping", async (context) => {

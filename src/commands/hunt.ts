@@ -1,7 +1,8 @@
 /** `faultline hunt`: its options and its output. */
 
 import { join } from "node:path";
-import { shellLine } from "../base/shell-word.ts";
+import { commandText } from "../harness/invocation.ts";
+import type { Plan } from "../harness/model/plan.ts";
 import { formatTarget, readLaunchedTarget } from "../harness/plan/target.ts";
 import type { PagedDocument, ResultDocument } from "../harness/report/document/result.ts";
 import { loadBasePlan } from "../harness/reproduce/hunt/base-plan.ts";
@@ -21,10 +22,12 @@ import { outcomeOfHunt } from "../harness/reproduce/hunt/report/outcome.ts";
 import { HuntPage } from "../harness/reproduce/hunt/report/page.ts";
 import type { CauseGroup } from "../harness/reproduce/hunt/triage/groups.ts";
 import { stockText } from "../harness/reproduce/shrink/stock.ts";
+import { afterRunning } from "../harness/run/consent.ts";
 import { dropsPackets } from "../harness/run/launch/private-network.ts";
 import { uploadedPackOf } from "../harness/run/pack/file.ts";
+import { readShrunkRun } from "../harness/run/pack/shrunk-run.ts";
 import { randomSeed } from "../harness/run/plan-file.ts";
-import { RUN_FILES } from "../harness/stored/run-files.ts";
+import { RUN_FILES, readPlan } from "../harness/stored/run-files.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { type ShardResults, withShards } from "../harness/worker/fan-out.ts";
 import { announce } from "./shared/announce.ts";
@@ -47,6 +50,7 @@ import { fanOutRuntime, fansOut, PARALLEL_OPTIONS } from "./shared/parallel-opti
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
 import { enterPrivateNetwork } from "./shared/private-network.ts";
 import { namingTargets, withSeriesContext } from "./shared/series-context.ts";
+import { thisInvocation } from "./shared/this-invocation.ts";
 
 const PLANS_MAX = 1_000_000;
 const LABEL_WIDTH = 9;
@@ -135,13 +139,13 @@ async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Pro
   };
   const whyNot = isInPods ? "which pods cannot join: hunt without --runtime kubernetes" : undefined;
   await enterPrivateNetwork(typicalPlans(request, registry), { reportsDir: options.out, derivesPlans: true, whyNot });
-  const trials = { registry, reportsDir: options.out, pluginArguments: line.words(PLUGIN_OPTIONS) };
+  const trials = { registry, reportsDir: options.out };
   const reproduction = (example: Example): readonly Labelled[] => reproductionOf(example, options.out, line, isInPods);
   const detailsOf = (example: Example): readonly string[] =>
     reproduction(example).map(([label, text]) => label.padEnd(LABEL_WIDTH) + text);
   const commandsOf = (group: CauseGroup): readonly Labelled[] => [
     ...reproduction(group),
-    ...nextCommands(group, targetText, trials.pluginArguments),
+    ...nextCommands(group, targetText),
   ];
   const commandOf = (group: CauseGroup): string => {
     const commands = new Map(commandsOf(group));
@@ -178,11 +182,12 @@ function reproductionOf(
   const { target, plan: base, runtime, proxy, set, upgradeTo, includeKnownBugs, blackholes } = OPTIONS;
   const choices = line.words({ target, plan: base, runtime, proxy, set, upgradeTo, includeKnownBugs, blackholes });
   // A seed can give another plan here than in a pod, which may lack the privileges for disk faults.
-  const args =
-    !isInPods && isRepeatedBySeed(plan)
-      ? ["hunt", ...choices, "--seed", plan.name.slice(PLAN_NAME_PREFIX.length), "--plans", "1"]
-      : ["run", folder === "" ? savedPlanFile(out, plan) : folder];
-  const lines: Labelled[] = [["repeat", shellLine("faultline", [...args, ...line.words(PLUGIN_OPTIONS)])]];
+  const seed = ["--seed", plan.name.slice(PLAN_NAME_PREFIX.length), "--plans", "1"];
+  const repeat = (): string => {
+    if (!isInPods && isRepeatedBySeed(plan)) return commandText(thisInvocation(), ["hunt", ...choices, ...seed]);
+    return folder === "" ? runCommand(savedPlanFile(out, plan), plan) : runCommand(folder, readPlan(folder));
+  };
+  const lines: Labelled[] = [["repeat", repeat()]];
   if (folder !== "") lines.push(["first", folder]);
   if (shrunk !== null) lines.push(["shrunk", join(folder, RUN_FILES.shrunkPlan)]);
   if (shrunk?.stock !== undefined) lines.push(["stock", stockText(shrunk.stock)]);
@@ -190,11 +195,21 @@ function reproductionOf(
 }
 
 /** The commands that run the group's smallest plan, and the shipped plans of its bug. */
-function nextCommands({ first, shrunk, match }: CauseGroup, target: string, plugins: readonly string[]): Labelled[] {
-  const run = (...args: readonly string[]): string => shellLine("faultline", ["run", ...args, ...plugins]);
-  const shipped = (match?.plans ?? []).map((plan): Labelled => ["shipped plan", run(plan, "--target", target)]);
+function nextCommands({ first: { folder }, shrunk, match }: CauseGroup, target: string): Labelled[] {
+  const shipped = (match?.plans ?? []).map(
+    (plan): Labelled => ["shipped plan", commandText(thisInvocation(), ["run", plan, "--target", target])],
+  );
   // The run may have been shrunk for another of its causes, and its pack then shows only that one.
-  const pack = uploadedPackOf(first.folder, shrunk === null ? "original" : "shrunk");
-  if (shrunk === null) return pack === null ? shipped : [["pack", run(pack)], ...shipped];
-  return [["smallest plan", run(pack ?? join(first.folder, RUN_FILES.shrunkPlan))], ...shipped];
+  const pack = uploadedPackOf(folder, shrunk === null ? "original" : "shrunk");
+  if (pack !== null) {
+    const packed = readPlan(readShrunkRun(folder)?.folder ?? folder);
+    return [[shrunk === null ? "pack" : "smallest plan", runCommand(pack, packed)], ...shipped];
+  }
+  if (shrunk === null) return shipped;
+  return [["smallest plan", runCommand(join(folder, RUN_FILES.shrunkPlan), shrunk.plan)], ...shipped];
+}
+
+/** The command that runs `file`, in which this hunt has saved `plan`. */
+function runCommand(file: string, plan: Plan): string {
+  return commandText(afterRunning(plan, thisInvocation()), ["run", file]);
 }

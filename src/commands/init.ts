@@ -2,6 +2,7 @@
 
 import { existsSync, writeFileSync } from "node:fs";
 import { parse } from "node:path";
+import { commandText } from "../harness/invocation.ts";
 import { formatDuration } from "../harness/model/format.ts";
 import { tlsOf } from "../harness/run/launch/access.ts";
 import { SOURCES_MAX } from "../harness/starter/federation.ts";
@@ -14,8 +15,8 @@ import { CommandError, cannotWrite } from "./shared/exit.ts";
 import { argument, firstGiven, option, repeatable, section, type Values } from "./shared/option.ts";
 import { ACCESS_OPTIONS, timeBetween } from "./shared/options.ts";
 import { printable } from "./shared/printable.ts";
-import { commandText } from "./shared/program-text.ts";
 import { schemaComment, schemaFile } from "./shared/schema-files.ts";
+import { thisInvocation } from "./shared/this-invocation.ts";
 
 const INTERVAL_MS = 30_000;
 /** The share of the interval by which it may be off without a warning. */
@@ -75,7 +76,7 @@ export const INIT: Command = defineCommand({
     } catch (error) {
       throw cannotWrite(file, error);
     }
-    return { text: `wrote ${file}; read its comments, then: ${commandText(["run", file])}` };
+    return { text: `wrote ${file}; read its comments, then: ${commandText(thisInvocation(), ["run", file])}` };
   },
 });
 

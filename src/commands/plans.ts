@@ -1,5 +1,6 @@
 /** `faultline plans`: lists the built-in plans by use. `faultline run` accepts them by name. */
 
+import { commandText } from "../harness/invocation.ts";
 import { plural } from "../harness/model/format.ts";
 import { shippedPlans } from "../harness/plan/shipped.ts";
 import { BUG_GROUP, groupPlans, plansIn } from "../harness/plan/shipped-groups.ts";
@@ -7,7 +8,7 @@ import { type Command, defineCommand } from "./shared/command.ts";
 import { blockLines, terminalWidth } from "./shared/layout.ts";
 import { toggle } from "./shared/option.ts";
 import { jsonOption } from "./shared/options.ts";
-import { commandText } from "./shared/program-text.ts";
+import { thisInvocation } from "./shared/this-invocation.ts";
 
 export const PLANS: Command = defineCommand({
   name: "plans",
@@ -25,8 +26,8 @@ export const PLANS: Command = defineCommand({
     });
     // The list is longer than a screen, so its end says again where to start.
     const start = [
-      `${plural(plansIn(BUG_GROUP, all).length, "more plan")} reproduce known bugs: ${commandText(["plans", "--bugs"])}`,
-      `Run a plan by its name. Start with: ${commandText(["run", "read-heavy"])}`,
+      `${plural(plansIn(BUG_GROUP, all).length, "more plan")} reproduce known bugs: ${commandText(thisInvocation(), ["plans", "--bugs"])}`,
+      `Run a plan by its name. Start with: ${commandText(thisInvocation(), ["run", "read-heavy"])}`,
     ].join("\n");
     return {
       text: [...sections, ...(bugs ? [] : [start])].join("\n\n"),

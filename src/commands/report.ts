@@ -14,6 +14,7 @@ import { CommandError } from "./shared/exit.ts";
 import { FINISHED_RUN, latestRun } from "./shared/latest-run.ts";
 import { OPEN } from "./shared/open-page.ts";
 import { argument, toggle } from "./shared/option.ts";
+import { thisInvocation } from "./shared/this-invocation.ts";
 
 export const REPORT: Command = defineCommand({
   name: "report",
@@ -51,14 +52,15 @@ async function storedPage(folder: string): Promise<string | null> {
 async function writePage(folder: string, second: string | undefined): Promise<string> {
   if (second === undefined && (await isReportsFolder(folder))) {
     const { writeDashboard } = await import("../harness/report/dashboard/write.ts");
+    const { restatingReader } = await import("../harness/suite/folder/stored-commands.ts");
     refuseForeignFiles(folder, [DASHBOARD_FILE]);
-    return writeDashboard(folder, readSuiteHistory);
+    return writeDashboard(folder, restatingReader(readSuiteHistory, thisInvocation()));
   }
   for (const run of [folder, ...(second === undefined ? [] : [second])]) await requireFinishedRun(run);
   if (second === undefined) {
     const { writeRunReport } = await import("../harness/run/report.ts");
     const { relinkPage } = await import("../harness/report/dashboard/back-links.ts");
-    const page = await writeRunReport(folder);
+    const page = await writeRunReport(folder, thisInvocation());
     relinkPage(page);
     return page;
   }

@@ -1,6 +1,7 @@
 /** `faultline shrink`: its options and its output. */
 
 import { join } from "node:path";
+import { commandText } from "../harness/invocation.ts";
 import { EXIT } from "../harness/model/exit.ts";
 import { isExternal } from "../harness/model/plan.ts";
 import { sharedPlan } from "../harness/plan/secrets.ts";
@@ -10,6 +11,7 @@ import { thresholdsNamed } from "../harness/reproduce/trials/followed.ts";
 import { recordedTrial, TrialRunner } from "../harness/reproduce/trials/runner.ts";
 import { selectFailure } from "../harness/reproduce/trials/selection.ts";
 import { type Failed, missedIn, onlyMissedIn } from "../harness/reproduce/trials/thresholds.ts";
+import { afterRunning } from "../harness/run/consent.ts";
 import { loadPlanFile } from "../harness/run/plan-file.ts";
 import { Series } from "../harness/run/series/series.ts";
 import { redact } from "../harness/secrets/known.ts";
@@ -23,13 +25,21 @@ import { latestRun, type WantedRun } from "./shared/latest-run.ts";
 import { terminalWidth } from "./shared/layout.ts";
 import { OPEN, openPage } from "./shared/open-page.ts";
 import { argument, option, toggle, type Values } from "./shared/option.ts";
-import { checkOption, countUpTo, JOBS, jsonOption, longBudgetOption, RUNTIME, SET } from "./shared/options.ts";
+import {
+  checkOption,
+  countUpTo,
+  JOBS,
+  jsonOption,
+  longBudgetOption,
+  RUNTIME,
+  SET,
+  UPGRADE_TO,
+} from "./shared/options.ts";
 import { terminalText } from "./shared/outcome-text.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
 import { print } from "./shared/print.ts";
 import { printable } from "./shared/printable.ts";
 import { enterPrivateNetwork } from "./shared/private-network.ts";
-import { commandText } from "./shared/program-text.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
 
 const RUNS_DEFAULT = 200;
@@ -41,6 +51,7 @@ const OPTIONS = {
     "the folder of a failed run, or a plan that fails (default: the latest run in reports/ with a violation, a crash or a liveness failure)",
   ),
   target: option("<target>", `the store to test (overrides the plan): ${TARGET_FORMS}`),
+  upgradeTo: UPGRADE_TO,
   runtime: RUNTIME,
   set: SET,
   check: checkOption("the failure that the smaller plan must still cause"),
@@ -80,6 +91,7 @@ async function shrink(options: Options, line: CommandLine<typeof OPTIONS>): Prom
     runtime: options.runtime,
     set: options.set,
     target: options.target,
+    upgradeTo: options.upgradeTo,
     seed: null,
   });
   if (isExternal(plan.target))
@@ -92,7 +104,6 @@ async function shrink(options: Options, line: CommandLine<typeof OPTIONS>): Prom
     const trials = new TrialRunner(new Series(context, { firstSeed: plan.seed, budgetMs, lanesMax: options.jobs }), {
       registry,
       reportsDir: out ?? "reports",
-      pluginArguments: line.words(PLUGIN_OPTIONS),
     });
     const runsMax = options.runs ?? (options.budget === undefined ? RUNS_DEFAULT : RUNS_MAX);
     let report: string | undefined;
@@ -111,7 +122,7 @@ async function shrink(options: Options, line: CommandLine<typeof OPTIONS>): Prom
     if (options.json) return { text, json: { ...redact(shrunk), text }, opens: report, exitCode };
     context.progress.end();
     await print(text.trimEnd());
-    const runCommand = commandText(["run", shrunk.file ?? "-", ...line.words(PLUGIN_OPTIONS)]);
+    const runCommand = commandText(afterRunning(shrunk.plan, context.invocation), ["run", shrunk.file ?? "-"]);
     const document = redact(shrinkDocument(plan, shrunk, runCommand, interruption.by));
     // Standard output holds only the plan, so that it can be redirected into a file.
     console.error(`\n${printable(terminalText(document, { width: terminalWidth() }))}`);

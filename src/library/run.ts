@@ -2,7 +2,7 @@
 
 import { dirname } from "node:path";
 import { z } from "zod";
-import { shellLine } from "../base/shell-word.ts";
+import { BY_NAME } from "../harness/invocation.ts";
 import { metricsOf } from "../harness/metrics/metrics.ts";
 import type { KubernetesOptions } from "../harness/model/kubernetes.ts";
 import type { Metric } from "../harness/model/metric.ts";
@@ -133,8 +133,8 @@ const RUN_FIELDS: z.ZodRawShape = {
     .partial(),
 };
 
-/** The plans that `loadPlan` has returned, and therefore validated. */
-const loadedPlans = new WeakSet<object>();
+/** The plans that `loadPlan` has returned, and therefore validated, each with whether the caller trusted it. */
+const loadedPlans = new WeakMap<object, boolean>();
 
 /** Reads and validates a plan without starting anything. Rejects with `PlanError`, which has a line for each error. */
 export function loadPlan<const Source, Keys extends PropertyKey = never>(
@@ -144,7 +144,7 @@ export function loadPlan<const Source, Keys extends PropertyKey = never>(
 export async function loadPlan(source: PlanSource, options: LoadPlanOptions = {}): Promise<LoadedPlan> {
   validateOptions("loadPlan", options, PLAN_FIELDS);
   const loaded = await load(source, options);
-  loadedPlans.add(loaded);
+  loadedPlans.set(loaded, options.trust === true);
   return loaded;
 }
 
@@ -172,7 +172,7 @@ export async function run(source: PlanSource | LoadedPlan, options: RunOptions =
       ...loaded,
       access,
       kubernetes: options.kubernetes,
-      command: (folder) => shellLine("faultline", ["run", folder, ...pluginFlags(loaded)]),
+      invocation: { ...BY_NAME, plugins: loaded.registry.pluginFiles, trust: loadedPlans.get(loaded) ?? options.trust },
       label: options.label,
       reportsDir: options.out ?? "reports",
       keep: options.keep === true,
@@ -233,10 +233,6 @@ export function runResultOf({ verdict, samples, reportPath: report }: FinishedRu
   const { headline, outcome } = verdict;
   const metrics = metricsOf(samples, verdict);
   return { status: outcome.status, headline, verdict, metrics, samples, folder: dirname(report), report };
-}
-
-function pluginFlags({ registry }: LoadedPlan): readonly string[] {
-  return registry.pluginFiles.flatMap((file) => ["--plugin", file]);
 }
 
 /** Adapts an `AbortSignal` to a run's interruption. An abort is recorded like a first Ctrl-C. */

@@ -77,6 +77,6 @@ test("a comparison names the bug that failed one of its benchmark runs", async (
   const options = ["--plan", workspace.plan, "--out", workspace.reports];
   const { code, stdout, stderr } = await faultline("compare", `etcd=${program}`, "ts", ...options);
   assert.equal(code, 1, stdout + stderr);
-  const [, folder = ""] = /faultline run (\S+)/.exec(stdout) ?? assert.fail(stdout);
+  const [, folder = ""] = /main\.js run (\S+)/.exec(stdout) ?? assert.fail(stdout);
   assertNamesBug(stdout, folder);
 });

@@ -85,7 +85,8 @@ function report(t: TestContext, planText: string, exitCode: number, runs: number
   rmSync(workspace.reports, { recursive: true });
   writeFileSync(join(empty, "FILE"), text);
   const command = /`faultline (run FILE[^`]*)`/.exec(text)?.[1] ?? assert.fail(text);
-  faultlineInCi(empty, exitCode, ...command.split(" "));
+  const consent = /^#.* `(--trust)` /m.exec(text)?.slice(1) ?? [];
+  faultlineInCi(empty, exitCode, ...command.split(" "), ...consent);
   assert.ok(recordedTrial(onlyRunIn(empty))?.failures.map(followedName).includes(shrunk.failure));
   return { text, plan, evidence };
 }

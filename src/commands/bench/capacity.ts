@@ -3,9 +3,9 @@
 import { displayName } from "../../env/node/text-files.ts";
 import { benchmarkCapacity } from "../../harness/bench/capacity/benchmark.ts";
 import { addParameter, PARAMETER_NAMES, variedPaths } from "../../harness/bench/capacity/parameters.ts";
-import { prepareCapacity, type SearchSubject } from "../../harness/bench/capacity/prepare.ts";
+import { prepareCapacity } from "../../harness/bench/capacity/prepare.ts";
 import type { BenchTarget } from "../../harness/bench/target.ts";
-import { isExternal, RATE_MAX } from "../../harness/model/plan.ts";
+import { RATE_MAX } from "../../harness/model/plan.ts";
 import { loadGrid } from "../../harness/plan/grid.ts";
 import { withThresholds } from "../../harness/plan/overrides.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
@@ -30,7 +30,6 @@ import {
 import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS } from "../shared/plugin-options.ts";
 import { enterPrivateNetwork } from "../shared/private-network.ts";
-import { commandText } from "../shared/program-text.ts";
 import { downloadReleases, namingTargets, withSeriesContext } from "../shared/series-context.ts";
 import { budgetOption, targetsOf, targetsOption } from "./options.ts";
 
@@ -95,19 +94,13 @@ async function capacity(options: Options, line: CommandLine<typeof OPTIONS>): Pr
   const thresholds = await givenThresholds(targets[0] as BenchTarget, options);
   const prepared = prepareCapacity({ targets, varied, thresholds, phase, budgetMs, stepMs, maxRate });
   const command = line.repeat();
-  const runCommand = (folder: string, { target }: SearchSubject): string =>
-    commandText([
-      "run",
-      folder,
-      ...(isExternal(target.plan.target) ? line.words(ACCESS_OPTIONS) : []),
-      ...line.words(PLUGIN_OPTIONS),
-    ]);
+  const accessArguments = line.words(ACCESS_OPTIONS);
   await enterPrivateNetwork(targets, { reportsDir });
   return await withSeriesContext("stopping, and writing the results so far", async (context) => {
     announce(context, [], budgetMs);
     await downloadReleases(targets, context);
     const names = targets.map(({ name }) => name);
-    return await benchmarkCapacity(prepared, { reportsDir, command, runCommand }, namingTargets(context, names));
+    return await benchmarkCapacity(prepared, { reportsDir, command, accessArguments }, namingTargets(context, names));
   });
 }
 

@@ -20,7 +20,6 @@ import { outOption, PROXY, RUNTIME, SET } from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "../shared/plugin-options.ts";
 import { enterPrivateNetwork } from "../shared/private-network.ts";
-import { commandText } from "../shared/program-text.ts";
 import { readRate } from "../shared/scale-options.ts";
 import { downloadReleases, namingTargets, withSeriesContext } from "../shared/series-context.ts";
 import { budgetOption, targetsOption } from "./options.ts";
@@ -106,7 +105,6 @@ async function readModes(options: Options, line: CommandLine<typeof OPTIONS>): P
       ...(delaysMs.length > 0 && { delays: delaysMs.join(",") }),
       ...(chosenRate !== undefined && { rate: chosenRate }),
     });
-  const runCommand = (folder: string): string => commandText(["run", folder, ...line.words(PLUGIN_OPTIONS)]);
   // This also reports settings that do not fit one of the clusters, before the first run.
   const plans = readModePlans(config, registry);
   await enterPrivateNetwork(plans, { reportsDir: out });
@@ -120,7 +118,7 @@ async function readModes(options: Options, line: CommandLine<typeof OPTIONS>): P
     const overrun = overrunWarning(config);
     if (overrun !== null) context.progress.log(`warning: ${overrun}`);
     await downloadReleases(plans, context);
-    const benchmark = { config: { ...config, plan: use }, registry, reportsDir: out, command, runCommand };
+    const benchmark = { config: { ...config, plan: use }, registry, reportsDir: out, command };
     return await benchmarkReadModes(benchmark, namingTargets(context, targets));
   });
 }

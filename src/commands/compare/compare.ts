@@ -17,6 +17,7 @@ import { type CostComparisonRequest, compareCosts } from "../../harness/bench/co
 import { costDocument } from "../../harness/bench/costs/document.ts";
 import { prepareCosts } from "../../harness/bench/costs/prepare.ts";
 import { faultlineVersion } from "../../harness/host/package.ts";
+import { commandText } from "../../harness/invocation.ts";
 import { typoWarnings } from "../../harness/metrics/threshold-typos.ts";
 import { splitCostMetric } from "../../harness/model/costs.ts";
 import type { Plan } from "../../harness/model/plan.ts";
@@ -39,8 +40,8 @@ import { LABEL, outOption, PROXY, RUNTIME, SET, seedOption, timeBetween } from "
 import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf, registryOf } from "../shared/plugin-options.ts";
 import { enterPrivateNetwork } from "../shared/private-network.ts";
-import { commandText } from "../shared/program-text.ts";
 import { namingTargets, withSeriesContext } from "../shared/series-context.ts";
+import { thisInvocation } from "../shared/this-invocation.ts";
 
 const COMPARE_MS = 15 * 60_000;
 /** The default budget of `--calibrate`: enough for 40 rounds of two pairs. */
@@ -108,7 +109,6 @@ async function run(options: Options, line: Line): Promise<ResultDocument> {
     seed,
     reportsDir: options.out,
     command: line.repeat({ seed }),
-    pluginArguments: line.words(PLUGIN_OPTIONS),
   };
   const costs = await prepareCosts(options, loading);
   if (costs !== null) return await runCosts({ ...common, ...costs }, options, line);
@@ -117,8 +117,6 @@ async function run(options: Options, line: Line): Promise<ResultDocument> {
     ...common,
     ...(await prepareComparison(options, loading, targets)),
     durationMs: options.duration,
-    runCommand: (folder: string, target: string) =>
-      commandText(["run", folder, "--target", target, ...line.words(PLUGIN_OPTIONS)]),
     version: faultlineVersion(),
   };
   await enterNetworkFor([request.plan, request.safety], request);
@@ -160,9 +158,9 @@ async function bisectCommand(
   });
   if (ends === null) return undefined;
   const { runtime, set, keepFaults, duration } = OPTIONS;
-  const settings = line.words({ runtime, set, keepFaults, duration, ...PLUGIN_OPTIONS });
+  const settings = line.words({ runtime, set, keepFaults, duration });
   const path = proxy === undefined ? [] : ["--set", `proxy=${proxy}`];
-  return commandText(["bisect", plan, "--good", ends.good, "--bad", ends.bad, ...settings, ...path]);
+  return commandText(thisInvocation(), ["bisect", plan, "--good", ends.good, "--bad", ends.bad, ...settings, ...path]);
 }
 
 async function enterNetworkFor(

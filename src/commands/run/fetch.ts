@@ -1,5 +1,7 @@
 /** `faultline fetch <namespace>`: ends a run on Kubernetes whose own command could not, and publishes its outcome. */
 
+import { dirname } from "node:path";
+import { commandText } from "../../harness/invocation.ts";
 import { fetchRun } from "../../harness/worker/remote-run/fetch-run.ts";
 import { type Command, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
@@ -9,6 +11,7 @@ import { argument } from "../shared/option.ts";
 import { outOption } from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
+import { thisInvocation } from "../shared/this-invocation.ts";
 import { resultOf } from "./result.ts";
 
 export const FETCH: Command = defineCommand({
@@ -26,8 +29,11 @@ export const FETCH: Command = defineCommand({
     if (!/^faultline-[0-9a-f]{12}$/.test(namespace))
       throw new CommandError(`${namespace} is not the namespace of a run: faultline- and twelve hexadecimal digits`);
     const kubernetes = kubernetesOptionsOf(options, true);
-    return await withSeriesContext("stopping the run, and fetching its results so far", async (context) =>
-      resultOf(await fetchRun(namespace, { ...context, kubernetes, reportsDir: options.out }), context.interruption.by),
-    );
+    return await withSeriesContext("stopping the run, and fetching its results so far", async (context) => {
+      const result = await fetchRun(namespace, { ...context, kubernetes, reportsDir: options.out });
+      // Another user may have started the run, so the command that it has recorded is not offered.
+      const command = commandText(thisInvocation(), ["run", dirname(result.reportPath)]);
+      return { ...resultOf(result, context.interruption.by), command };
+    });
   },
 });

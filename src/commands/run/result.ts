@@ -1,8 +1,8 @@
 /** Turns the result of one run into what `run`, `fetch` and `up` publish. */
 
 import { dirname } from "node:path";
-import { shellWords } from "../../base/shell-word.ts";
 import { amendVerdict } from "../../harness/checks/verdict.ts";
+import type { Invocation } from "../../harness/invocation.ts";
 import { measureOf } from "../../harness/metrics/measures.ts";
 import { metricsOf, withTimeouts } from "../../harness/metrics/metrics.ts";
 import type { StopSignal } from "../../harness/model/events.ts";
@@ -18,16 +18,25 @@ import { environmentRemarks } from "../../harness/report/text/environment.ts";
 import { laterBuildsText } from "../../harness/report/text/later-builds.ts";
 import { measuredSentences } from "../../harness/report/text/measured/sentences.ts";
 import { PATH_TEXTS } from "../../harness/report/text/method.ts";
+import { afterRunning } from "../../harness/run/consent.ts";
 import type { RunResult } from "../../harness/run/options.ts";
+import type { SeriesContext } from "../../harness/run/series/series.ts";
 import { readEvents, readPlan } from "../../harness/stored/run-files.ts";
+import { thisInvocation } from "../shared/this-invocation.ts";
 import { detailSections } from "./detail.ts";
 import { leaseLines } from "./lease-text.ts";
 import { summarySections } from "./summary.ts";
 import { verdictDocument } from "./verdict-document.ts";
 
+/** The result of a run that this process has made. */
+export function ownResultOf(result: RunResult, { interruption, invocation }: SeriesContext): ResultDocument {
+  return resultOf(result, interruption.by, afterRunning(readPlan(dirname(result.reportPath)), invocation));
+}
+
 export function resultOf(
   { samples, verdict: written, leases, reportPath }: RunResult,
   signal: StopSignal | null,
+  invocation: Invocation = thisInvocation(),
 ): ResultDocument {
   // Record a signal that arrived while the report was being written, so that its exit code stops the calling script.
   const verdict = written.interrupted ? written : amendVerdict(written, interruptEvidence(ABOUT_RUN, signal));
@@ -40,9 +49,7 @@ export function resultOf(
     folder,
     ifPassed: verdict.checks.length === 0 ? [] : [passText(samples, verdict, later)],
     // Only a cluster that faultline has launched has a build name.
-    ...(samples.environment.buildName === undefined
-      ? { lacksLogs: true }
-      : { shrinkOptions: consentIn(samples.command) }),
+    ...(samples.environment.buildName === undefined ? { lacksLogs: true } : { shrinkAs: invocation }),
   });
   return {
     ...document,
@@ -86,11 +93,4 @@ function passText(samples: Samples, verdict: Verdict, later: string): string {
   const { buildName, path } = samples.environment;
   const direct = buildName !== undefined && path === "direct" ? `, ${PATH_TEXTS.direct}` : "";
   return extentText(samples, verdict, ` on ${buildName ?? "the cluster"}${later}${direct}`);
-}
-
-/** The `--plugin` and `--trust` options of a run's command, without which its folder's plan is refused. */
-function consentIn(command: string): readonly string[] {
-  return (shellWords(command) ?? []).filter(
-    (word, i, words) => word === "--trust" || word === "--plugin" || words[i - 1] === "--plugin",
-  );
 }

@@ -40,6 +40,7 @@ import {
   runtimeOption,
   SET,
   seedOption,
+  UPGRADE_TO,
   varyOption,
   WORKERS,
 } from "../shared/options.ts";
@@ -51,7 +52,7 @@ import { DURATION, RATE } from "../shared/scale-options.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
 import { readListenAddress, serveMetrics } from "./metrics-server.ts";
 import { repeatResult, runLines } from "./repeat.ts";
-import { exportedOfRun, resultOf } from "./result.ts";
+import { exportedOfRun, ownResultOf } from "./result.ts";
 
 const REPEAT_MAX = 1000;
 
@@ -62,10 +63,7 @@ const OPTIONS = {
   ).with({ whenMissing: () => noSuchPlan("") }),
   ...section("Choose the store:", {
     target: option("<target>", `the store to test (overrides the plan): ${TARGET_FORMS}`),
-    upgradeTo: option(
-      "<target>",
-      "the build to which the plan's `upgrade` fault upgrades the members (overrides the plan)",
-    ),
+    upgradeTo: UPGRADE_TO,
     runtime: runtimeOption("they run as pods"),
     proxy: PROXY,
   }),
@@ -198,7 +196,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
     if (times === undefined) {
       const result = await runOf(first, firstSeed);
       const exported = exportedOfRun(result, first.plan, options.target);
-      return { ...resultOf(result, context.interruption.by), exported };
+      return { ...ownResultOf(result, context), exported };
     }
     const measured: (readonly Measured[])[] = [];
     const limits: (readonly Limit[])[] = [];

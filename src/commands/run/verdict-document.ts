@@ -2,6 +2,8 @@
 
 import { join } from "node:path";
 import { findingLines } from "../../harness/checks/findings.ts";
+import type { Invocation } from "../../harness/invocation.ts";
+import { commandText } from "../../harness/invocation.ts";
 import { DOUBTS } from "../../harness/model/doubts.ts";
 import { plural } from "../../harness/model/format.ts";
 import { hasOnlyMissedAfterKill } from "../../harness/model/outside-kills.ts";
@@ -20,15 +22,15 @@ import {
 } from "../../harness/report/run/verdict-head.ts";
 import { uploadedPack } from "../../harness/run/pack/file.ts";
 import { RUN_FILES } from "../../harness/stored/run-files.ts";
-import { commandText } from "../shared/program-text.ts";
+import { thisInvocation } from "../shared/this-invocation.ts";
 
 interface VerdictContext {
   /** The run folder; null for a history on its own. */
   readonly folder: string | null;
   /** The proof of a pass. */
   readonly ifPassed: readonly string[];
-  /** The options that `faultline shrink` needs for this run. Absent if it cannot launch the run's store. */
-  readonly shrinkOptions?: readonly string[];
+  /** For the command that shrinks the run. Absent if `shrink` cannot launch the run's store. */
+  readonly shrinkAs?: Invocation;
   /** Set if the cluster is external, so that the report has none of its logs. */
   readonly lacksLogs?: true;
 }
@@ -58,7 +60,7 @@ export function checkDocument(verdict: Verdict, folder: string | null): ResultDo
   const steps =
     folder === null || verdict.outcome.status !== "FAIL"
       ? []
-      : [{ text: "Write the report for this verdict:", command: commandText(["report", folder]) }];
+      : [{ text: "Write the report for this verdict:", command: commandText(thisInvocation(), ["report", folder]) }];
   return { ...document, next: [...steps, ...(document.next ?? [])], sections: [findings, ...document.sections] };
 }
 
@@ -80,7 +82,7 @@ function limitSections(verdict: Verdict): readonly ResultSection[] {
   ];
 }
 
-function stepsOf(verdict: Verdict, { folder, shrinkOptions, lacksLogs }: VerdictContext): readonly NextStep[] {
+function stepsOf(verdict: Verdict, { folder, shrinkAs, lacksLogs }: VerdictContext): readonly NextStep[] {
   const kind = verdict.outcome.reasons[0]?.kind;
   if (hasOnlyMissedAfterKill(verdict.outcome)) return [{ text: DOUBTS["outside-kill"].advice }];
   if (folder === null)
@@ -93,11 +95,11 @@ function stepsOf(verdict: Verdict, { folder, shrinkOptions, lacksLogs }: Verdict
   const pack = uploadedPack(folder);
   const logs = pack === null ? join(folder, RUN_FILES.logs) : "the pack";
   const download = pack === null ? "" : "download the pack, and ";
-  const shrink = shrinkOptions
+  const shrink = shrinkAs
     ? [
         {
           text: `${kind === "threshold" ? "Otherwise," : "Then"} ${download}find the smallest plan that fails in this way:`,
-          command: commandText(["shrink", pack ?? folder, ...followingOptions(verdict), ...shrinkOptions]),
+          command: commandText(shrinkAs, ["shrink", pack ?? folder, ...followingOptions(verdict)]),
         },
       ]
     : [];

@@ -2,6 +2,7 @@
 
 import * as commander from "commander";
 import { countBuffersApartFromHeap } from "../../env/node/buffer-accounting.ts";
+import { commandText } from "../../harness/invocation.ts";
 import { EXIT } from "../../harness/model/exit.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { withPinnedSources } from "../../harness/targets/source/pinned.ts";
@@ -10,8 +11,8 @@ import { openPage } from "./open-page.ts";
 import { type Declarations, flagOf, type Option, type Values } from "./option.ts";
 import { publishResult, publishUnfinished } from "./outputs.ts";
 import { print } from "./print.ts";
-import { commandText } from "./program-text.ts";
 import { showProgress } from "./progress.ts";
+import { programText, recordConsent } from "./this-invocation.ts";
 
 /** Adds a command to `parent`. `exit` gets the command's exit code. */
 export type Command = (parent: commander.Command, exit: (code: number) => void) => void;
@@ -72,6 +73,7 @@ export function defineCommand<All extends Declarations>(definition: Definition<A
       if (values["verbose"] && values["quiet"]) throw new CommandError("--verbose cannot be used with --quiet");
       if (values["open"] && values["list"]) throw new CommandError("--open cannot be used with --list");
       countBuffersApartFromHeap();
+      recordConsent(values);
       showProgress(values["quiet"] !== true);
       publishUnfinished(name, values, texts);
       const path = parent.parent === null ? [name] : [parent.name(), name];
@@ -106,7 +108,7 @@ function commandLine<All extends Declarations>(path: readonly string[], all: All
       .flatMap(([key, one]) =>
         wordsOf(key, one, changes[key] === undefined ? texts.get(key) : [changes[key]].flat().map(String)),
       );
-  return { words, repeat: (changes) => commandText([...path, ...words(all, changes)]) };
+  return { words, repeat: (changes) => commandText({ program: programText() }, [...path, ...words(all, changes)]) };
 }
 
 function wordsOf(key: string, { syntax }: Option<unknown>, given: readonly string[] | undefined): readonly string[] {

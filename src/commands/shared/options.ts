@@ -158,3 +158,8 @@ export function checkOption(purpose: string): Option<string | undefined> {
     `${purpose}, such as linearizable, 'watch (Ordered)', crash or 'liveness (put)'. To follow a missed threshold, name its metric, such as put.run.outage`,
   );
 }
+
+export const UPGRADE_TO: Option<string | undefined> = option(
+  "<target>",
+  "the build to which the plan's `upgrade` fault upgrades the members (overrides the plan)",
+);

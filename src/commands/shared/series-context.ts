@@ -1,10 +1,12 @@
 /** Sets up progress output and signal handling for a command that runs a series. */
+
 import type { Plan } from "../../harness/model/plan.ts";
 import { TargetNames } from "../../harness/report/text/target-names.ts";
 import type { SeriesContext } from "../../harness/run/series/series.ts";
 import { downloadAhead } from "../../harness/targets/go-etcd-release.ts";
 import { Interrupt } from "./interrupt.ts";
 import { Progress } from "./progress.ts";
+import { thisInvocation } from "./this-invocation.ts";
 
 /**
  * Calls `body` with progress on standard error and with signal handlers installed. The first signal prints `notice`.
@@ -16,7 +18,7 @@ export async function withSeriesContext<Result>(
   const progress = new Progress();
   const interruption = new Interrupt((signal) => progress.log(`${signal}: ${notice}`));
   try {
-    return await body({ progress, interruption, environment: process.env });
+    return await body({ progress, interruption, environment: process.env, invocation: thisInvocation() });
   } finally {
     progress.end();
     interruption.close();

@@ -1,4 +1,5 @@
 /** The results of `faultline sim`, as documents. */
+import { extendedCommand } from "../../harness/invocation.ts";
 import { formatCount, plural } from "../../harness/model/format.ts";
 import { decideOutcome, type Evidence, headlineOf, type Outcome } from "../../harness/model/outcome.ts";
 import { listedEvidence, type NextStep, type ResultDocument } from "../../harness/report/document/result.ts";
@@ -65,7 +66,7 @@ export function seedResult(result: SeedResult, afterFailure: NextStep): ResultDo
 
 /** `repeat` is the command that replays a failed seed. */
 export function shrinkStep(repeat: string): NextStep {
-  return { text: "Find the smallest schedule with this failure:", command: `${repeat} --shrink` };
+  return { text: "Find the smallest schedule with this failure:", command: extendedCommand(repeat, ["--shrink"]) };
 }
 
 function outcomeOf(

@@ -1,6 +1,7 @@
 /** `faultline sim`: runs the deterministic simulator on many seeds, or traces or shrinks one. */
 
 import { InvalidArgumentError } from "commander";
+import { commandText, extendedCommand } from "../../harness/invocation.ts";
 import { formatCount, plural } from "../../harness/model/format.ts";
 import { interruptEvidence } from "../../harness/model/outcome.ts";
 import type { Shard } from "../../harness/model/suite-run.ts";
@@ -23,6 +24,7 @@ import { print } from "../shared/print.ts";
 import { Progress } from "../shared/progress.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
 import { parseShard, shardOfEnvironment } from "../shared/shard.ts";
+import { thisInvocation } from "../shared/this-invocation.ts";
 import type { SimBatch } from "./parallel.ts";
 import { simulateAll } from "./pool.ts";
 import { failureText, type SimulatedSeeds, seedResult, seedsResult, shrinkStep } from "./result.ts";
@@ -144,13 +146,14 @@ async function shrinkOne(seed: number, options: Options): Promise<ResultDocument
   const repeat = repeatCommand(seed, options, edit);
   const text = `Trace the smallest schedule with this failure, found in ${plural(runs, "run")}:`;
   const json = { seed, schedule: formatEdit(edit), runs, repeat, result };
-  return { ...seedResult(result, { text, command: `${repeat} --trace` }), json };
+  return { ...seedResult(result, { text, command: extendedCommand(repeat, ["--trace"]) }), json };
 }
 
 function repeatCommand(seed: number, options: Options, edit: Edit = NO_EDIT): string {
-  const mutant = options.mutant === undefined ? "" : ` --mutant ${options.mutant}`;
+  const mutant = options.mutant === undefined ? [] : ["--mutant", options.mutant];
   const text = formatEdit(edit);
-  return `faultline sim --seed ${seed}${mutant}${text === "" ? "" : ` --schedule "${text}"`}`;
+  const schedule = text === "" ? [] : ["--schedule", text];
+  return commandText(thisInvocation(), ["sim", "--seed", `${seed}`, ...mutant, ...schedule]);
 }
 
 function parseCount(text: string): number {

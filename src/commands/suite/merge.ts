@@ -2,6 +2,7 @@
 
 import { incrementalReader } from "../../harness/stored/suite-history.ts";
 import { mergeFolders } from "../../harness/suite/folder/merge-folders.ts";
+import { restatingReader } from "../../harness/suite/folder/stored-commands.ts";
 import { suiteRunResult } from "../../harness/suite/result/outputs.ts";
 import { type Command, defineCommand } from "../shared/command.ts";
 import { OPEN } from "../shared/open-page.ts";
@@ -9,6 +10,7 @@ import { argument, option } from "../shared/option.ts";
 import { outOption, timeBetween } from "../shared/options.ts";
 import { outputOptions, TRACKER_OPTIONS } from "../shared/outputs.ts";
 import { Progress } from "../shared/progress.ts";
+import { thisInvocation } from "../shared/this-invocation.ts";
 
 const MAX_AGE_MAX_MS = 8760 * 3_600_000;
 
@@ -31,9 +33,10 @@ export const MERGE: Command = defineCommand({
     ...TRACKER_OPTIONS,
   },
   async run({ folders, out, maxAge }) {
-    const readHistory = incrementalReader();
+    const invocation = thisInvocation();
+    const readHistory = restatingReader(incrementalReader(), invocation);
     const progress = new Progress();
-    const merged = mergeFolders(folders, out, maxAge, readHistory, (text) => progress.log(text));
+    const merged = mergeFolders(folders, out, maxAge, readHistory, (text) => progress.log(text), invocation);
     return suiteRunResult(merged, out, out, readHistory);
   },
 });

@@ -13,6 +13,7 @@ import { incrementalReader } from "../../harness/stored/suite-history.ts";
 import { isGranted } from "../../harness/suite/access.ts";
 import type { Attempt } from "../../harness/suite/attempt.ts";
 import { PARTIAL_FOLDER, withOnly } from "../../harness/suite/file/partial.ts";
+import { restatingReader } from "../../harness/suite/folder/stored-commands.ts";
 import { loadSuite } from "../../harness/suite/load.ts";
 import { gitRepositories } from "../../harness/suite/onset/repositories.ts";
 import { suiteRunResult } from "../../harness/suite/result/outputs.ts";
@@ -31,9 +32,9 @@ import { imposedRuntime, LABEL, longBudgetOption, outOption, PROXY, seedOption }
 import { outputOptions, publishResult, TRACKER_OPTIONS } from "../shared/outputs.ts";
 import { fanOutRuntime, fansOut, PARALLEL_OPTIONS } from "../shared/parallel-options.ts";
 import { PLUGIN_OPTIONS, registryOf } from "../shared/plugin-options.ts";
-import { programText } from "../shared/program-text.ts";
 import { namingTargets, withSeriesContext } from "../shared/series-context.ts";
 import { parseShard } from "../shared/shard.ts";
+import { programText, thisInvocation } from "../shared/this-invocation.ts";
 import { refuseSecondCluster, SUITE_ACCESS_OPTIONS, takeAccess } from "./access.ts";
 import { suiteListing } from "./list.ts";
 import { isInteractiveTerminal, warningsAtStart } from "./start.ts";
@@ -95,7 +96,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
     throw new CommandError("--only cannot be combined with --shard, because a partial run cannot be merged");
   const plugins = { registry: await registryOf(options), pluginArguments: line.words(PLUGIN_OPTIONS) };
   const { access, variables } = takeAccess(options, line.words(SUITE_ACCESS_OPTIONS), plugins.registry) ?? {};
-  const readHistory = incrementalReader();
+  const readHistory = restatingReader(incrementalReader(), thisInvocation());
   const history = shard.of > 1 ? null : () => readHistory(options.out).suiteRuns;
   const whole = await loadSuite(file, { ...options, ...plugins, access, history, runtime: imposedRuntime(options) });
   refuseSecondCluster(whole, plugins.registry);

@@ -4,16 +4,18 @@ import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import { InvalidArgumentError } from "commander";
 import { STANDARD_INPUT } from "../../env/node/text-files.ts";
+import { commandText } from "../../harness/invocation.ts";
 import { EXIT } from "../../harness/model/exit.ts";
 import { targetForms } from "../../harness/plan/target.ts";
 import { BUILT_IN } from "../../harness/registry.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { commandPlan, droppedWithoutCommand } from "../../harness/run/command-plan.ts";
+import { WHOLE_PLAN } from "../../harness/run/consent.ts";
 import { unlessForced } from "../../harness/run/hooks.ts";
 import { clusterPlanText, type ManagedCluster, withManagedCluster } from "../../harness/run/managed-cluster.ts";
 import { type LoadedPlan, loadPlanFile, loadPlanText } from "../../harness/run/plan-file.ts";
 import { runPlan } from "../../harness/run-plan.ts";
-import { resultOf } from "../run/result.ts";
+import { ownResultOf } from "../run/result.ts";
 import { announce } from "../shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
@@ -23,9 +25,9 @@ import { argument, option, toggle, type Values } from "../shared/option.ts";
 import { membersOption, outOption, PROXY, RUNTIME, SET, seedOption, timeBetween } from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "../shared/plugin-options.ts";
-import { commandText } from "../shared/program-text.ts";
 import { Progress } from "../shared/progress.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
+import { thisInvocation } from "../shared/this-invocation.ts";
 import { overview, overviewJson } from "./overview.ts";
 
 const DEFAULT_DELAY_MS = 10_000;
@@ -87,7 +89,9 @@ async function runCommand(options: Options, line: CommandLine<typeof OPTIONS>): 
   if (options.plan === undefined) throw new CommandError(`a command requires --plan; got "${command[0]}"`);
   if (options.loop) throw new CommandError("--loop cannot be combined with a command");
   const { dropped, ...loaded } = await commandPlan(await planOf(options), { command, delayMs, timeoutMs });
-  return await withSeriesContext("healing faults, stopping and saving partial results", async (context) => {
+  return await withSeriesContext("healing faults, stopping and saving partial results", async (plainContext) => {
+    // The run's plan has the command as an application. The user has named that, and has allowed all the rest.
+    const context = { ...plainContext, invocation: { ...thisInvocation(), ownPlan: WHOLE_PLAN } };
     for (const { summary } of dropped) context.progress.log(`warning: ${summary}`);
     announce(context, [loaded]);
     const result = await runPlan({
@@ -95,7 +99,7 @@ async function runCommand(options: Options, line: CommandLine<typeof OPTIONS>): 
       ...loaded,
       command: (folder) =>
         options.plan === STANDARD_INPUT
-          ? commandText(["run", folder, "--trust"])
+          ? commandText(context.invocation, ["run", folder])
           : line.repeat({ seed: loaded.plan.seed, command: ["--", ...command] }),
       reportsDir: options.out,
       keep: options.keep === true,
@@ -106,7 +110,7 @@ async function runCommand(options: Options, line: CommandLine<typeof OPTIONS>): 
         process.stderr.write(bytes);
       },
     });
-    return resultOf(result, context.interruption.by);
+    return ownResultOf(result, context);
   });
 }
 

@@ -28,8 +28,8 @@ export async function withLateTestEvents(
     const events = [...stored, ...late, ...tests].sort((a, b) => a.atNs - b.atNs);
     writeEvents(folder, events);
     writeVerdict(folder, verdict);
-    const { writeRunReport } = await import("./report.ts");
-    await writeRunReport(folder, run.leases);
+    const { writeOwnRunReport } = await import("./report.ts");
+    await writeOwnRunReport(folder, undefined, run.leases);
   } catch (error) {
     throw toWriteError(error, folder, verdict);
   }

@@ -6,6 +6,7 @@
 import type { OnProgress } from "../checks/progress.ts";
 import type { RecordLists } from "../history/record-lists.ts";
 import type { Recorder } from "../history/recorder.ts";
+import type { Invocation } from "../invocation.ts";
 import type { HealthyPeriod } from "../metrics/degradation.ts";
 import type { AccountEntry } from "../model/account.ts";
 import type { CustomRecord, HistoryHeader } from "../model/history.ts";
@@ -40,6 +41,8 @@ export interface RecordingOptions {
   readonly logs?: LogWatch | undefined;
   /** Writes no report while the run goes on. Default: false. */
   readonly noPage?: boolean | undefined;
+  /** For the commands in that report. Default: `BY_NAME`. */
+  readonly invocation?: Invocation | undefined;
   /** Follows the checks that remain when the load has ended. */
   readonly onProgress?: OnProgress | undefined;
   /** Returns what has been measured so far. */

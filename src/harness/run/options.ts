@@ -1,5 +1,6 @@
 /** What a run takes and returns, whether it executes here or in a pod. */
 
+import type { Invocation } from "../invocation.ts";
 import type { RunEvent } from "../model/events.ts";
 import type { KubernetesOptions } from "../model/kubernetes.ts";
 import type { Plan } from "../model/plan.ts";
@@ -23,8 +24,10 @@ export interface RunOptions extends LoadLimits {
   readonly hasDefaultChecks?: boolean | undefined;
   /** TLS settings and credentials for an external cluster. */
   readonly access?: Access;
-  /** Returns the command line that reproduces the run in `folder`, for its report. */
-  readonly command: (folder: string) => string;
+  /** For the commands in the run's report. Default: `BY_NAME`. */
+  readonly invocation?: Invocation | undefined;
+  /** Returns the command line that repeats the run in `folder`. Default: `run` of that folder. */
+  readonly command?: ((folder: string, invocation: Invocation) => string) | undefined;
   /** The user's name for the build, recorded with it. */
   readonly label?: string | undefined;
   readonly reportsDir: string;

@@ -24,6 +24,7 @@ import { isBeforeUpgrade } from "../plan/faults.ts";
 import { eventText } from "../report/text/event.ts";
 import { addSecretsOfPlan } from "../secrets/known.ts";
 import { RUN_FILES } from "../stored/run-files.ts";
+import { repeatCommand } from "./consent.ts";
 import { DiskWatch, fullDiskError } from "./disk-watch.ts";
 import { exitCodeOfError } from "./error.ts";
 import { environmentOf, measurementsOf, type Recorded } from "./evaluate/samples.ts";
@@ -126,7 +127,7 @@ class Run {
     if (runtime !== null && inPod === undefined) this.#disk = new DiskWatch(this.#folder);
     const members = `${plural(plan.members, "member")} ${runtime === null ? "of an external cluster" : `of ${runtime.label}`}`;
     progress.log(`${run}: ${runtime === null ? "connecting to" : "launching"} ${members}, seed ${plan.seed}`);
-    const asked = { plan, registry, command: this.#options.command(this.#folder) };
+    const asked = { plan, registry, command: repeatCommand(this.#folder, this.#options) };
     const tested = atTestedCommits(asked, runtime?.identity, runtime?.builds.others);
     this.#command = tested.command;
     let subject: SystemUnderTest;
@@ -200,6 +201,7 @@ class Run {
             journal,
             logs: subject.logs,
             noPage: this.#options.noPage,
+            invocation: writer.invocation,
             onProgress: (text) => progress.status(text),
             measure: () => measurementsOf(run, { ...recorded, load: soFar() }),
             onCustom: (records) => writer.noteSecretsIn(records),

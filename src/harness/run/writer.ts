@@ -1,7 +1,9 @@
 /** Writes a run's folder, apart from its history: the plan first, and the evidence, verdict and report at the end. */
 
 import { join } from "node:path";
+import { assert } from "../../base/assert.ts";
 import { withKnownBugs } from "../diagnosis/known-bugs.ts";
+import type { Invocation } from "../invocation.ts";
 import type { RunEvent } from "../model/events.ts";
 import { EXIT } from "../model/exit.ts";
 import type { Plan } from "../model/plan.ts";
@@ -25,13 +27,14 @@ import {
   writeVerdict,
 } from "../stored/run-files.ts";
 import { markFinished, markUnfinished, type UnfinishedRun } from "../stored/unfinished.ts";
+import { afterRunning } from "./consent.ts";
 import type { FinishedRecording } from "./layout.ts";
 import type { RunOptions, RunResult } from "./options.ts";
 import { writePack } from "./pack/file.ts";
 import type { ProfiledLoad } from "./start.ts";
 import { toWriteError } from "./write-error.ts";
 
-type WriterOptions = Pick<RunOptions, "progress" | "noPage" | "noPageOfPass">;
+type WriterOptions = Pick<RunOptions, "progress" | "invocation" | "noPage" | "noPageOfPass">;
 
 export class RunWriter {
   readonly folder: string;
@@ -45,6 +48,12 @@ export class RunWriter {
   constructor(folder: string, options: WriterOptions) {
     this.folder = folder;
     this.#options = options;
+  }
+
+  /** For the commands on the run's pages. */
+  get invocation(): Invocation {
+    assert(this.#plan !== null, "a run's plan is written first");
+    return afterRunning(this.#plan, this.#options.invocation);
   }
 
   /** Throws system errors. */
@@ -117,7 +126,7 @@ export class RunWriter {
 
   async #writeReport(leases: LeaseEvidence | null): Promise<string> {
     const { writeRunReport } = await import("./report.ts");
-    const path = await writeRunReport(this.folder, leases);
+    const path = await writeRunReport(this.folder, this.invocation, leases);
     if (!this.#plan?.isOfTest) await writePack(this.folder, (text) => this.#options.progress.log(text));
     return path;
   }

@@ -2,7 +2,7 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { shellLine } from "../../base/shell-word.ts";
+import { commandText } from "../invocation.ts";
 import { EXIT, isSystemError, SIGNAL_EXITS } from "../model/exit.ts";
 import { type Evidence, interruptEvidence, statusOf } from "../model/outcome.ts";
 import type { HistoryGate, SuiteRun } from "../model/suite-run.ts";
@@ -306,7 +306,7 @@ export class SuiteRunner {
     const { suite, shard, program, interruption, progress, run } = this.#options;
     const seed = seedOf(this.#opened.header.seed, job, shard);
     const args = argumentsOf(job, suite, seed);
-    const request = { job, seed, args, command: shellLine(program, args), folder: this.#folder, interruption };
+    const request = { job, seed, args, command: commandText({ program }, args), folder: this.#folder, interruption };
     if (pendingRetry(job) !== null)
       progress.log(`retrying ${job.entry.name} on ${job.target}, because the host stalled`);
     return resultOf(await this.#series.run(null, () => run({ ...request, status: this.#statusOf(job) })));

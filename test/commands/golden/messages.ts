@@ -21,7 +21,7 @@ import { ONLY_ITS_TEST_REPEATS, passedTestsText, testEvidence } from "../../../s
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { doubtBesideFindings } from "../../../src/harness/policy/accepted-doubts.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { repeatSection } from "../../../src/harness/report/run/repeat.ts";
+import { consentAdvice, repeatSection } from "../../../src/harness/report/run/repeat.ts";
 import { eventText } from "../../../src/harness/report/text/event.ts";
 import { causeStep } from "../../../src/harness/report/text/paired-steps.ts";
 import { relistFacts } from "../../../src/harness/report/text/relist.ts";
@@ -176,9 +176,9 @@ function namespaces(): Texts {
 }
 
 function repeats(): Texts {
-  const repeat = { file: "p.yaml", text: "name: p", command: "faultline run p.yaml", needsTrust: true };
-  const { title, body } = repeatSection({ ...repeat, needs: ["the value of env.API_TOKEN"] });
-  return [title, body.markup];
+  const repeat = { file: "p.yaml", text: "name: p", command: "faultline run p.yaml", runsPrograms: true };
+  const { title, body } = repeatSection({ ...repeat, missingConsent: null, needs: ["the value of env.API_TOKEN"] });
+  return [title, body.markup, consentAdvice("--trust")];
 }
 
 function diagnoses(): Texts {

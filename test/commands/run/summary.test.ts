@@ -95,10 +95,10 @@ test("an interval without requests has no rows", () => {
   assert.equal(textOf([...stretches, ...idle]), textOf(stretches));
 });
 
-test("the command that shrinks a failure has the run's plugins and consent", () => {
+test("the command that shrinks a failure takes no consent from the command that the run has stored", () => {
   const command = "faultline run p.yaml --plugin 'my check.js' --seed 7 --trust";
   const text = terminalText(runDocument(VERDICTS["a violation"], { ...readSamples(EXAMPLE), command }));
-  assert.match(text, / shrink reports\/run-1 --plugin 'my check\.js' --trust$/m);
+  assert.match(text, / shrink reports\/run-1$/m);
 });
 
 test("a threshold that is waived for the race detector is not shown as met", () => {

@@ -30,7 +30,7 @@ test("without --shard, the shard comes from the CI runner's 0-based or 1-based i
 test("a violation gives exit code 2 and a command that reproduces it", async () => {
   const { code, stdout, stderr } = await faultline("sim", "--seeds", "50", "--mutant", "read-locally");
   assert.equal(code, 2, stdout);
-  const repeat = /^ +faultline sim (--seed \d+ --mutant read-locally)$/m.exec(stderr)?.[1] ?? assert.fail(stderr);
+  const repeat = /^ +node \S+ sim (--seed \d+ --mutant read-locally)$/m.exec(stderr)?.[1] ?? assert.fail(stderr);
   const again = await faultline("sim", ...repeat.split(" "), "--trace");
   assert.equal(again.code, 2);
   const lines = again.stdout.trimEnd().split("\n");

@@ -270,7 +270,8 @@ slowTest("the commands start faultline as the run did, and name the failure to s
     events: [...RUN.events, ...crashes],
     plan: { ...RUN.plan, plugins: ["/my plugin.js"] },
   };
-  const text = textOf(incidentsIn(await pageOf(run)));
+  const own = { program: "node main.js", plugins: ["/my plugin.js"], ownPlan: [] };
+  const text = textOf(incidentsIn(await pageOf(run, undefined, own)));
   assert.match(
     text,
     / Violations and crashes .* 2\. crash at 9\.000 s n2 crashed: panic at 0 It came .* 1 more n3 crashed/,
@@ -278,13 +279,12 @@ slowTest("the commands start faultline as the run did, and name the failure to s
   assert.match(text, /Repeat the run node main\.js run steady --seed 7 /);
   assert.match(text, /node main\.js shrink \S+run-\w+ --check 'watch \(Reliable\)' --plugin '\/my plugin\.js' /);
   assert.match(text, /node main\.js shrink \S+ --check crash .* node main\.js pack \S+ > run\.yaml/);
-  const trusted = await pageOf({ ...run, samples: { ...run.samples, command: "faultline run steady --trust" } });
+  const trusted = await pageOf(run, undefined, { ...own, trust: true });
   assert.match(textOf(incidentsIn(trusted)), /--check crash .* --trust .* pack \S+ --trust > run\.yaml/);
-  const underNpx = await pageOf({ ...run, samples: { ...run.samples, command: "npx --no-install faultline run a" } });
-  assert.match(textOf(underNpx), /npx --no-install faultline shrink /);
-  for (const command of ["faultline run p --set 'description=a --trust b'", "touch marker; faultline run p --trust"]) {
-    const text = textOf(incidentsIn(await pageOf({ ...run, samples: { ...run.samples, command } })));
-    assert.match(text, /bug report\W*faultline pack \S+ > run\.yaml/);
+  for (const command of ["node theirs.js run p --trust", "touch marker; faultline run p --trust"]) {
+    const received = textOf(await pageOf({ ...run, samples: { ...run.samples, command } }));
+    assert.match(received, /Repeat the run faultline run \S+ .*bug report\W*faultline pack \S+ > run\.yaml/);
+    assert.doesNotMatch(received, /theirs\.js|marker|faultline \w+ \S+( --check \w+)? --(trust|plugin)/);
   }
   const external = { ...RUN, plan: { ...RUN.plan, target: { kind: "endpoints", endpoints: [] } as const } };
   assert.doesNotMatch(incidentsIn(await pageOf(external)), /shrink/);

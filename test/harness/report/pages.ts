@@ -1,7 +1,9 @@
 /** Writes reports into temporary folders, and extracts text and plot data from them. */
+
 import { mkdtempSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
+import type { Invocation } from "../../../src/harness/invocation.ts";
 import type { Plot, PlotData } from "../../../src/harness/report/plot/model.ts";
 import { writeReport } from "../../../src/harness/report/run/write.ts";
 import { temporaryFolder } from "../../support/resources.ts";
@@ -16,8 +18,8 @@ export function folderOf(run: Run, logs?: Logs): Promise<string> {
   return writeRun(mkdtempSync(join(root, "run-")), run, logs);
 }
 
-export async function pageOf(run: Run, logs?: Logs): Promise<string> {
-  return readFileSync(await writeReport(await folderOf(run, logs)), "utf8");
+export async function pageOf(run: Run, logs?: Logs, invocation?: Invocation): Promise<string> {
+  return readFileSync(await writeReport(await folderOf(run, logs), { invocation }), "utf8");
 }
 
 /** The section whose heading has this id; empty if there is none. */

@@ -15,7 +15,7 @@ function commentOf(changes: object): string {
     circumstances: [],
     events: [],
     rates: [],
-    needsTrust: false,
+    consent: null,
     ...changes,
   });
 }

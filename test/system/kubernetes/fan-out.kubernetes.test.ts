@@ -85,7 +85,7 @@ test("an evicted pod is replaced, and what it had found still fails the hunt", a
   assert.deepEqual([code, json.plans, shards], [2, 2, ["shard 1/1 finished, in 2 pods because of evictions"]], log);
   const { folder } = json.kinds[0].first;
   assert.match(readFileSync(join(folder, "report.html"), "utf8"), /on purpose/);
-  assert.equal(json.outcome.reasons[0].details[0], `repeat   faultline run ${folder} --plugin ${plugin}`);
+  assert.ok(json.outcome.reasons[0].details[0].endsWith(` run ${folder} --plugin ${plugin}`));
   assert.equal((await faultline("check", folder, "--plugin", plugin)).code, 2);
 });
 

@@ -2,6 +2,7 @@
 
 import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { commandText } from "../../invocation.ts";
 import type { CapacityResult } from "../../model/capacity.ts";
 import { formatDuration, formatRate, plural } from "../../model/format.ts";
 import { statusOf } from "../../model/outcome.ts";
@@ -11,7 +12,7 @@ import type { ResultDocument } from "../../report/document/result.ts";
 import { writtenBytesOf } from "../../run/external/written-bytes.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { writePack } from "../../run/pack/file.ts";
-import { writeRunReport } from "../../run/report.ts";
+import { writeOwnRunReport } from "../../run/report.ts";
 import { saveResult } from "../../run/series/save-result.ts";
 import type { SeriesContext } from "../../run/series/series.ts";
 import { runPlan } from "../../run-plan.ts";
@@ -29,8 +30,8 @@ interface BenchmarkOptions {
   readonly reportsDir: string;
   /** The command line that repeats the benchmark. */
   readonly command: string;
-  /** The command line that repeats the run in `folder`. */
-  readonly runCommand: (folder: string, subject: SearchSubject) => string;
+  /** The options that give the repeat of a run access to an external cluster. */
+  readonly accessArguments: readonly string[];
 }
 
 /**
@@ -39,7 +40,7 @@ interface BenchmarkOptions {
  */
 export async function benchmarkCapacity(
   prepared: Prepared,
-  { reportsDir, command, runCommand }: BenchmarkOptions,
+  { reportsDir, command, accessArguments }: BenchmarkOptions,
   context: SeriesContext,
 ): Promise<ResultDocument> {
   const { subjects, varied, phase } = prepared;
@@ -68,7 +69,8 @@ export async function benchmarkCapacity(
       ...subject.target,
       plan: onSamePath(plan, compared),
       progress,
-      command: (runFolder) => runCommand(runFolder, subject),
+      command: (runFolder, invocation) =>
+        commandText(invocation, ["run", runFolder, ...(isExternal(plan.target) ? accessArguments : [])]),
       reportsDir: folder,
       keep: false,
       noPage: true,
@@ -103,7 +105,7 @@ export async function benchmarkCapacity(
     json: ["capacity.json", result],
     linked: async () => {
       for (const name of kept) {
-        await writeRunReport(join(folder, name));
+        await writeOwnRunReport(join(folder, name), context.invocation);
         await writePack(join(folder, name), (text) => context.progress.log(text));
       }
     },

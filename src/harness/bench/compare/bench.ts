@@ -3,9 +3,9 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { Prng } from "../../../base/prng.ts";
-import { shellLine } from "../../../base/shell-word.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { faultlineVersion } from "../../host/package.ts";
+import type { Invocation } from "../../invocation.ts";
 import type { ObservedPhase } from "../../metrics/difference/server.ts";
 import { measuredIntervals } from "../../metrics/intervals.ts";
 import type { RunEvent } from "../../model/events.ts";
@@ -31,6 +31,7 @@ import { waive } from "../../policy/waivers.ts";
 import type { Registry } from "../../registry.ts";
 import { detailedOutcome } from "../../report/ci/run-result.ts";
 import { knownBugLines } from "../../report/run/verdict-head.ts";
+import { repeatCommand } from "../../run/consent.ts";
 import { DiskWatch } from "../../run/disk-watch.ts";
 import { RunError } from "../../run/error.ts";
 import { checkRecorded } from "../../run/evaluate/evaluate.ts";
@@ -78,8 +79,8 @@ export interface BenchOptions {
   readonly interruption: Interruption;
   /** Whether to take the members' CPU profiles in the open-loop phase. Default: false. */
   readonly profile?: boolean;
-  /** The options that load plugins, for the command that repeats a failed run. Default: none. */
-  readonly pluginArguments?: readonly string[];
+  /** For the commands that repeat and shrink a failed run. Default: `BY_NAME`. */
+  readonly invocation?: Invocation | undefined;
 }
 
 export interface BenchBuild {
@@ -247,12 +248,12 @@ export class Bench implements ClusterTarget {
 
   /** Saves the run, and resolves with the lines that say where it is. A full disk does not change the verdict. */
   async #keep(evaluated: EvaluatedRun, runsDir: string): Promise<{ run?: string; details: readonly string[] }> {
-    const { pluginArguments = [] } = this.#options;
+    const { invocation } = this.#options;
     try {
       const run = makeRunFolder(runsDir, `${this.plan.name}-${this.plan.seed}`, this.journal.startedAt);
       const folder = join(runsDir, run);
-      const command = shellLine("faultline", ["run", folder, ...pluginArguments]);
-      const writer = new RunWriter(folder, { progress: SILENT });
+      const command = repeatCommand(folder, { plan: evaluated.plan, invocation });
+      const writer = new RunWriter(folder, { progress: SILENT, invocation });
       const { verdict, reportPath } = await keepFailedRun(writer, { ...evaluated, command }, this.#logs);
       return { run, details: [...knownBugLines(verdict), `report: ${reportPath}`, `repeat this run: ${command}`] };
     } catch (error) {

@@ -28,10 +28,6 @@ export interface CompareOptions extends SeriesContext, ComparedPlan {
   readonly reportsDir: string;
   /** The command line that repeats the comparison. */
   readonly command: string;
-  /** The command line that repeats the safety run in `folder`. */
-  readonly runCommand: (folder: string, target: string) => string;
-  /** The options that load plugins. */
-  readonly pluginArguments: readonly string[];
   readonly registry: Registry;
   readonly version: string;
 }

@@ -93,7 +93,7 @@ export async function qualifyBuild(
   folder: string,
   options: CompareOptions,
 ): Promise<{ readonly build: Build; readonly evidence: readonly Evidence[] }> {
-  const { name, text, label, target, runtime, seed } = candidate;
+  const { name, label, target, runtime, seed } = candidate;
   const { plan, phase, durationMs = MEASURED_MS, progress } = options;
   const status = (state: string): void => progress.status(`${name}: ${state}`);
   progress.log(
@@ -118,12 +118,12 @@ export async function qualifyBuild(
   if (fitted === null || !allowsSafetyRun(probed)) return unqualified;
   const { safety } = fitted;
   progress.log(`${name}: safety run (${safety.name}), to check its consistency`);
-  const command = (runFolder: string): string => options.runCommand(runFolder, text);
   const attempt = (number: number, attemptProgress: Progress): Promise<RunResult> =>
     runPlan({
       ...options,
       plan: { ...withTarget(safety, target, options.registry), seed: seed + number },
-      command,
+      // The comparison's command would not repeat this run.
+      command: undefined,
       label,
       keep: false,
       progress: attemptProgress,

@@ -32,7 +32,7 @@ import type { Both, Side } from "./sides.ts";
 import { COST_PAIRS_MAX } from "./verdict.ts";
 
 /** The options that apply only to a comparison under a steady load, and not to costs. */
-type SteadyKey = "phase" | "dropped" | "safety" | "durationMs" | "thresholds" | "runCommand" | "version";
+type SteadyKey = "phase" | "dropped" | "safety" | "durationMs" | "thresholds" | "version";
 
 export interface CostComparisonRequest extends Omit<CompareOptions, SteadyKey | keyof SeriesContext> {
   readonly costs: CostSettings;

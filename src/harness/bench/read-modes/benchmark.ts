@@ -25,8 +25,6 @@ interface BenchmarkOptions {
   readonly reportsDir: string;
   /** The command line that repeats the benchmark, with the rate that the probe has chosen, if any. */
   readonly command: (chosenRate: number | undefined) => string;
-  /** The command line that repeats the run in `folder`. */
-  readonly runCommand: (folder: string) => string;
 }
 
 /** The first plan of each cluster, and its partition if that is a plan of its own. Throws `PlanError`. */
@@ -41,14 +39,14 @@ function parse(written: WrittenPlan, registry: Registry): Plan {
 
 /** Writes read-modes.html, read-modes.json and a folder for each run. Rejects with `RunError` or `PlanError`. */
 export async function benchmarkReadModes(
-  { config, registry, reportsDir, command, runCommand }: BenchmarkOptions,
+  { config, registry, reportsDir, command }: BenchmarkOptions,
   context: SeriesContext,
 ): Promise<ResultDocument> {
   checkReportsDir(reportsDir);
   const folder = join(reportsDir, makeRunFolder(reportsDir, "read-modes", new Date()));
   const run: PlanRunner = async (written, progress, purpose) => {
     const plan = parse(written, registry);
-    const options = { ...context, progress, plan, registry, command: runCommand, reportsDir: folder, keep: false };
+    const options = { ...context, progress, plan, registry, reportsDir: folder, keep: false };
     const cpu = new PhaseCpuMeter();
     // A run in pods cannot be observed from here, and does not use this host's cores.
     const onEvent = plan.runtime === "kubernetes" ? undefined : (event: RunEvent): void => cpu.happened(event);

@@ -1,6 +1,7 @@
 /** The pair report's tables of thresholds, checks and environment. */
 
 import { CHECK_KINDS } from "../../checks/catalogue.ts";
+import { recordedArguments } from "../../invocation.ts";
 import { labelledBuildText } from "../../model/build.ts";
 import { coresText } from "../../model/cores.ts";
 import { formatDuration } from "../../model/format.ts";
@@ -68,7 +69,7 @@ export function environmentTable(pair: RunPair): Html {
     ["fsync p99 before the run", ({ samples }) => formatDuration(samples.environment.fsyncP99Ns)],
     ["scheduling delay p99", ({ samples }) => formatDuration(samples.startLag.p99Ns)],
     ["warnings", ({ samples }) => qualifierTexts(samples.environment.qualifiers).join("; ") || "none"],
-    ["command", ({ samples }) => samples.command],
+    ["arguments", ({ samples }) => recordedArguments(samples.command)],
   ];
   return sideBySide(
     "",

@@ -28,8 +28,10 @@ import { measuredSentences } from "../text/measured/sentences.ts";
 import { pathText } from "../text/method.ts";
 import { itemized } from "../text/policy.ts";
 import { isBroken, runCaveats } from "./caveats.ts";
+import type { PageCommands } from "./commands.ts";
 import { harmOfIncident, incidentsOf } from "./incidents/incidents.ts";
 import { passedLists } from "./passed.ts";
+import { consentAdvice } from "./repeat.ts";
 import { appSteps, extentText, fixSteps, knownBugText, verdictHead } from "./verdict-head.ts";
 
 /** A longer headline is set smaller, so that it leaves room for the figure. */
@@ -38,7 +40,7 @@ const SHORT_HEADLINE_MAX = 90;
 const DESCRIPTION_MAX = 300;
 const UNVERIFIED_MAX = 3;
 
-interface HeadedRun extends Pick<StoredRun, "plan" | "samples" | "events"> {
+interface HeadedRun extends Pick<StoredRun, "plan" | "samples" | "events">, PageCommands {
   readonly verdict: Verdict;
   readonly appRecords?: readonly AppRecord[];
   readonly isRunning?: boolean;
@@ -87,6 +89,7 @@ export function firstScreen(
       : [
           ...fixSteps(verdict),
           ...stepsOf(verdict, shrink),
+          ...(shrink === undefined || run.missingConsent == null ? [] : [{ text: consentAdvice(run.missingConsent) }]),
           ...appSteps(verdict),
           ...(isPass ? [] : withheld.map((text) => ({ text }))),
         ],

@@ -13,6 +13,7 @@ import type { Axis, Lane, Plot } from "../plot/model.ts";
 import { appMetrics, appPlots } from "./app-calls.ts";
 import { applicationOutput, applicationSituations } from "./applications.ts";
 import { checksSection, hasNoCaveat } from "./checks-section.ts";
+import { isOwnRun, type PageCommands } from "./commands.ts";
 import { distributionPlots } from "./distribution-plots.ts";
 import { faultEffects } from "./fault-effects.ts";
 import { type Answer, firstScreen } from "./first-screen.ts";
@@ -44,7 +45,7 @@ import { timelinePlot } from "./timeline.ts";
 const GUTTER_MAX = 140;
 
 /** The contents of a run folder that the report displays. */
-interface RunFiles extends StoredRun, OptionalServer {
+interface RunFiles extends StoredRun, OptionalServer, PageCommands {
   readonly verdict: Verdict;
   /** The evidence on leases that expired early. Null unless the lease check failed. */
   readonly leases: LeaseEvidence | null;
@@ -134,7 +135,7 @@ export function page(run: RunFiles, repeat?: Repeat): string {
     fold("profiles", "CPU profiles", "the top functions of each phase", profilesSection(run.profiles)),
     fold("intervals", "Metrics", "by interval and request type", intervals),
     fold("events", "Events", "in order, with wall-clock times", events(run.events, axis)),
-    fold("environment", "Environment", "build, host, command and settings", environment(plan, samples)),
+    fold("environment", "Environment", "build, host, command and settings", environment(plan, samples, isOwnRun(run))),
   ];
   return reportPage({
     title: `${run.isRunning ? "Running" : verdict.outcome.status}: ${samples.run}`,

@@ -1,5 +1,6 @@
 /** The text and table sections of the run report. */
 
+import { recordedArguments } from "../../invocation.ts";
 import { lengthOf } from "../../metrics/intervals.ts";
 import { MEASURES } from "../../metrics/measures.ts";
 import { metricsOf } from "../../metrics/metrics.ts";
@@ -170,7 +171,7 @@ function nodeText({ node, memberNode = node }: Samples["environment"]): string {
   return memberNode === node ? node : `${node}, and ${memberNode} in the members' containers`;
 }
 
-export function environment(plan: Plan, samples: Samples): Html {
+export function environment(plan: Plan, samples: Samples, isOwnRun: boolean): Html {
   const { environment } = samples;
   const build = labelledBuildText(environment);
   const rows: readonly (readonly [string, string])[] = [
@@ -197,7 +198,10 @@ export function environment(plan: Plan, samples: Samples): Html {
     ["dropped requests", formatCount(samples.unsent)],
     ["seed", String(plan.seed)],
   ];
+  const [about, command] = isOwnRun
+    ? ["The command for the host that made this run", samples.command]
+    : ["The arguments that the run has recorded", recordedArguments(samples.command)];
   return html`${factTable(rows)}
-<p class="after">The command for the host that made this run:</p><pre>${samples.command}</pre>
+<p class="after">${about}:</p><pre>${command}</pre>
 <details><summary>The plan with all defaults</summary><pre>${JSON.stringify(plan, null, 2)}</pre></details>`;
 }

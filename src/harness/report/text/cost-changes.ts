@@ -1,6 +1,7 @@
 /** Shows a suite's comparison of costs, of which only those that have moved are listed. */
-import { shellLine, shellWord, shellWords } from "../../../base/shell-word.ts";
+
 import { sum } from "../../../base/sum.ts";
+import { editedCommand } from "../../invocation.ts";
 import { hasCostMoved } from "../../metrics/trends/cost-changes.ts";
 import { buildText } from "../../model/build.ts";
 import { type CostCase, splitCostMetric } from "../../model/costs.ts";
@@ -52,11 +53,12 @@ function cellsOf(result: PairedChange): readonly Text[] {
  */
 export function repeatingCase(command: string, costCase: CostCase | undefined): string {
   if (costCase === undefined) return command;
-  const words = shellWords(command);
-  const isOtherLimit = (index: number): boolean => {
-    const [metric = ""] = words?.[index + 1]?.trim().split(/\s/) ?? [];
-    return words?.[index] === "--limit" && splitCostMetric(metric)?.costCase.name !== costCase.name;
-  };
-  const kept = words?.filter((_, index) => !isOtherLimit(index) && !isOtherLimit(index - 1));
-  return shellLine(kept?.map(shellWord).join(" ") ?? command, ["--set", `costs.cases=[${costCase.name}]`]);
+  return editedCommand(command, (words) => {
+    const isOtherLimit = (index: number): boolean => {
+      const [metric = ""] = words[index + 1]?.trim().split(/\s/) ?? [];
+      return words[index] === "--limit" && splitCostMetric(metric)?.costCase.name !== costCase.name;
+    };
+    const kept = words.filter((_, index) => !isOtherLimit(index) && !isOtherLimit(index - 1));
+    return [...kept, "--set", `costs.cases=[${costCase.name}]`];
+  });
 }

@@ -2,7 +2,8 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { parseDurationMs } from "../../../base/duration.ts";
-import { shellLine, shellWord, shellWords } from "../../../base/shell-word.ts";
+import { shellWord, shellWords } from "../../../base/shell-word.ts";
+import { editedCommand, extendedCommand } from "../../invocation.ts";
 import { splitCostMetric } from "../../model/costs.ts";
 import { LIMIT_MAX } from "../../model/limit.ts";
 import { type EntryComparison, PAIRS_MAX, type PairedChange, type SuiteEntry } from "../../model/suite-run.ts";
@@ -82,7 +83,7 @@ export function causeStep(
   if (bisect !== undefined) {
     const why =
       earlier !== undefined || limit === change.limit.text ? "" : ", with a limit that the change clearly exceeds";
-    return { text: `${goal}${why}:`, command: shellLine(bisect, ["--limit", limit]) };
+    return { text: `${goal}${why}:`, command: extendedCommand(bisect, ["--limit", limit]) };
   }
   const section = splitCostMetric(change.metric) === null ? DIAGNOSIS_TITLES.server : DIAGNOSIS_TITLES.profile;
   if (isProfiled)
@@ -137,13 +138,10 @@ function largerBudget({ fullBudgetMs = DEFAULT_FULL_BUDGET_MS }: StepFacts, comm
 }
 
 function withBudget(command: string, budget: string): string {
-  const words = shellWords(command) ?? [];
-  const index = words.lastIndexOf("--budget");
-  if (index < 0) return shellLine(command, ["--budget", budget]);
-  return words
-    .toSpliced(index + 1, 1, budget)
-    .map(shellWord)
-    .join(" ");
+  return editedCommand(command, (words) => {
+    const index = words.lastIndexOf("--budget");
+    return index < 0 ? [...words, "--budget", budget] : words.toSpliced(index + 1, 1, budget);
+  });
 }
 
 /** The changes that prevent a pass until they are fixed or accepted: the failed ones, or else the surely worse. */

@@ -46,7 +46,6 @@ interface BisectOptions extends LoadedPlan, SeriesContext {
   readonly reportsDir: string;
   /** The folder of the bisection to continue. */
   readonly resume: string | undefined;
-  readonly pluginArguments: readonly string[];
 }
 
 export interface Bisection {
@@ -83,7 +82,7 @@ async function execute(options: BisectOptions): Promise<Bisection> {
   const { series, folder, record } = session;
   progress.log(`bisecting ${plural(lineage.line.length - 1, lineage.unit)}; --resume ${folder} continues after a stop`);
   for (const { summary } of dropped) progress.log(`warning: ${summary}`);
-  const symptom = symptomOf(session, question, options.pluginArguments);
+  const symptom = symptomOf(session, question);
   const run = async (revision: Revision): Promise<boolean> => {
     if (series.isStopped || series.leftMs <= 0) return false;
     const observation = await observe(revision, symptom, session).catch((error: unknown) => {
@@ -108,10 +107,10 @@ async function execute(options: BisectOptions): Promise<Bisection> {
   return { session, lineage, symptom, result, explanation, dropped };
 }
 
-function symptomOf(session: Session, question: BisectOptions["question"], pluginArguments: readonly string[]): Symptom {
-  if ("costCase" in question) return new CostSymptom(session, question, pluginArguments);
-  if ("phase" in question) return new RegressionSymptom(session, question, pluginArguments);
-  return new FailureSymptom(session, question, pluginArguments);
+function symptomOf(session: Session, question: BisectOptions["question"]): Symptom {
+  if ("costCase" in question) return new CostSymptom(session, question);
+  if ("phase" in question) return new RegressionSymptom(session, question);
+  return new FailureSymptom(session, question);
 }
 
 /** The metric of a phase is followed with the part of the plan that `compare` would run. */

@@ -80,8 +80,8 @@ export class FailureSymptom implements Symptom {
   readonly #trials: TrialRunner;
   #wanted: Followed | null;
 
-  /** `pluginArguments` are those of `TrialOptions`. Throws as `failureInRun` does, if a resumed folder lacks a run. */
-  constructor(session: Session, { failure, check, isUpgrade }: FailureQuestion, pluginArguments: readonly string[]) {
+  /** Throws as `failureInRun` does, if a resumed folder lacks a run. */
+  constructor(session: Session, { failure, check, isUpgrade }: FailureQuestion) {
     const { plan, series, registry, folder, record, bad } = session;
     const firstRun = observationsOf(record, bad.id).find((observation) => observation.kind === "failed")?.run;
     this.#session = session;
@@ -94,7 +94,7 @@ export class FailureSymptom implements Symptom {
     if (firstRun !== undefined && failure?.kind === "threshold" && failure.mishaps === undefined)
       this.#wanted = followedAfter(trialIn(requireConfined(folder, firstRun)), failure);
     const endsAt = (crash: Failure): boolean => this.#wanted?.kind === "crash" && endingAt(this.#wanted)(crash);
-    this.#trials = new TrialRunner(series, { registry, reportsDir: folder, pluginArguments, endsAt });
+    this.#trials = new TrialRunner(series, { registry, reportsDir: folder, endsAt });
   }
 
   get name(): string | null {

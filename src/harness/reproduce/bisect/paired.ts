@@ -21,12 +21,12 @@ export abstract class PairedSymptom<Question extends { readonly limit: Limit }> 
   protected readonly question: Question;
   protected readonly options: FindOptions;
 
-  constructor(session: Session, question: Question, pluginArguments: readonly string[]) {
+  constructor(session: Session, question: Question) {
     const { series, plan, registry, folder } = session;
     this.name = question.limit.text;
     this.session = session;
     this.question = question;
-    this.options = { ...series.context, plan, registry, reportsDir: folder, pluginArguments };
+    this.options = { ...series.context, plan, registry, reportsDir: folder };
   }
 
   abstract get difference(): Symptom["difference"];

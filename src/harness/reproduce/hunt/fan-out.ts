@@ -3,6 +3,7 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
+import type { Invocation } from "../../invocation.ts";
 import type { Failure } from "../../model/failure.ts";
 import { plural } from "../../model/format.ts";
 import { isFileTarget } from "../../model/plan.ts";
@@ -35,6 +36,7 @@ export interface HuntInput
   extends Omit<HuntRequest, "target" | "upgrade" | "observer" | "base" | "saveFindings" | "onProgress"> {
   readonly upgradeTo: string | undefined;
   readonly plugins: readonly string[];
+  readonly invocation: Invocation | undefined;
   readonly reportsDir: string;
 }
 
@@ -57,7 +59,7 @@ type HuntReport = RanPlan | ShrunkRun;
 
 export const HUNT_TASK: Task<HuntInput, HuntReport> = {
   name: "hunt",
-  async run({ upgradeTo, plugins, reportsDir, ...request }, context) {
+  async run({ upgradeTo, plugins, invocation, reportsDir, ...request }, context) {
     const registry = await loadPlugins(BUILT_IN, plugins);
     const read = (text: string) => readLaunchedTarget(text, registry.targets, "in the image");
     const located = (run: DiagnosedRun): DiagnosedRun => ({ ...run, folder: run.folder && resolve(run.folder) });
@@ -77,8 +79,8 @@ export const HUNT_TASK: Task<HuntInput, HuntReport> = {
           shrank: (run, failure, shrunk, text) => context.report({ run: located(run), failure, shrunk, text }),
         },
       },
-      { registry, reportsDir, pluginArguments: plugins.flatMap((file) => ["--plugin", file]) },
-      context,
+      { registry, reportsDir },
+      { ...context, invocation },
     );
   },
 };
@@ -116,6 +118,7 @@ export async function huntInPods(
     findings,
     skipShrinking,
     plugins: portablePlugins(registry),
+    invocation: context.invocation,
   };
   const merged = new MergedHunt(reportsDir, context, new HuntFeedback(registry, findings), request);
   const work = async (shard: RemoteShard, elapsedMs: () => number): Promise<void> => {

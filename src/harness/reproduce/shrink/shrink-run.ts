@@ -178,9 +178,11 @@ export async function shrinkWith(
     const stock = onStock && (await tryOnStock(onStock, failure, { series, registry, run }));
     const result = shrunk && { ...shrunk, ...(stock && { stock }), ...(doubt && { doubt: doubt.summary }) };
     const saved = result && (await saveAnswer(result));
-    const { writeRunReport } = await import("../../run/report.ts");
+    const { writeOwnRunReport } = await import("../../run/report.ts");
     for (const keptFolder of kept.folders) {
-      await writeRunReport(keptFolder).catch((error: unknown) => series.stopAtFullDisk(error));
+      await writeOwnRunReport(keptFolder, series.context.invocation).catch((error: unknown) =>
+        series.stopAtFullDisk(error),
+      );
       await writePack(keptFolder, log);
       request.onKept?.(keptFolder, keptFolder === kept.latest);
     }

@@ -2,7 +2,6 @@
 
 import { existsSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { shellLine } from "../../../base/shell-word.ts";
 import { buildText, testedStoreOf } from "../../model/build.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { EnvironmentError, isFullDisk } from "../../model/exit.ts";
@@ -25,8 +24,6 @@ export interface TrialOptions {
   /** The registry that the plans were parsed with. */
   readonly registry: Registry;
   readonly reportsDir: string;
-  /** The flags that the command in a run's report needs in order to load the plugins. Default: none. */
-  readonly pluginArguments?: readonly string[];
   /** Whether this crash decides a trial, which then ends at once. Default: every crash does. */
   readonly endsAt?: (crash: Failure) => boolean;
   /** Skips the HTML reports of failed runs too. Default: false. */
@@ -77,10 +74,9 @@ export class TrialRunner {
   /** Like `run`, but with the plan's own seed, so that an extra run does not shift the seeds of the others. */
   async runSeeded(plan: Plan, label: string, observe?: Observer): Promise<TrialRecord> {
     const { series } = this;
-    const { registry, reportsDir, pluginArguments = [], endsAt = () => true, noPage = false } = this.options;
-    const command = (folder: string): string => shellLine("faultline", ["run", folder, ...pluginArguments]);
+    const { registry, reportsDir, endsAt = () => true, noPage = false } = this.options;
     const trial = { endsAt: (event: RunEvent): boolean => crashOf(event).some(endsAt) };
-    const options = { plan, registry, command, reportsDir, trial, noPage, recordsSnapshots: observe !== undefined };
+    const options = { plan, registry, reportsDir, trial, noPage, recordsSnapshots: observe !== undefined };
     const { result, error } = await series.run(label, (progress) =>
       runPlan({ ...series.context, ...options, progress, keep: false, noPageOfPass: true }),
     );
@@ -127,7 +123,6 @@ export class TrialRunner {
         registry,
         reportsDir,
         progress,
-        command: () => "",
         keep: false,
         noPage: true,
       }),

@@ -2,6 +2,7 @@
 
 import { mergeEpochs } from "../../checks/epochs/merge.ts";
 import type { Carry, EpochResult } from "../../checks/epochs/step.ts";
+import type { Invocation } from "../../invocation.ts";
 import { SamplesAccumulator } from "../../metrics/samples.ts";
 import type { EpochSpan } from "../../model/epochs.ts";
 import { isSystemError } from "../../model/exit.ts";
@@ -35,6 +36,8 @@ export interface CheckerSetup {
   readonly keepMegabytes: number;
   /** Refreshes the metrics, but writes no report. Default: false. */
   readonly noPage?: boolean | undefined;
+  /** For the commands in that report. Default: `BY_NAME`. */
+  readonly invocation?: Invocation | undefined;
 }
 
 export interface EpochJob extends EpochInput {
@@ -177,7 +180,7 @@ export class EpochChecker {
     if (this.#setup.noPage) return;
     addSecrets(secrets);
     const { writeInterimReport } = await import("../../report/run/write.ts");
-    writeInterimReport(folder, verdict);
+    writeInterimReport(folder, verdict, this.#setup.invocation);
   }
 }
 

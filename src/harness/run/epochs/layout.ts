@@ -14,10 +14,10 @@ export const IN_EPOCHS: HistoryLayout = {
 };
 
 function record(options: RecordingOptions): Recording {
-  const { folder, plan, header, journal, noPage } = options;
+  const { folder, plan, header, journal, noPage, invocation } = options;
   const { everyMs, keepMegabytes } = plan.epochs ?? DEFAULT_EPOCHS;
   journal.note(`checking in epochs of ${everyMs / 1000} s`);
-  const checker = new CheckerThread({ folder, header, keepMegabytes, noPage });
+  const checker = new CheckerThread({ folder, header, keepMegabytes, noPage, invocation });
   let epochs: LiveEpochs;
   try {
     epochs = new LiveEpochs({ ...options, everyMs, clock: nodeClock, checker });

@@ -1,5 +1,6 @@
 /** The comment that leads a pack. It answers the questions of etcd's template for bug reports. */
 
+import { BY_NAME, commandText } from "../../invocation.ts";
 import { commitText } from "../../model/build.ts";
 import type { Divergence } from "../../model/divergence.ts";
 import type { RunEvent } from "../../model/events.ts";
@@ -10,6 +11,7 @@ import type { Plan } from "../../model/plan.ts";
 import type { Environment } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { BUILT_IN } from "../../registry.ts";
+import { consentAdvice } from "../../report/run/repeat.ts";
 import { knownBugText, verdictHead } from "../../report/run/verdict-head.ts";
 import { redact } from "../../secrets/known.ts";
 import { modificationsOf } from "../../targets/modifications.ts";
@@ -40,12 +42,13 @@ interface PackedRun {
   readonly environment: Environment;
   /** What `shrink` has measured. Empty if the plan was not shrunk. */
   readonly rates: readonly string[];
-  readonly needsTrust: boolean;
+  /** The options that the plan needs. The command lacks them, because only its reader can give consent. */
+  readonly consent: string | null;
 }
 
 /** Returns the comment without its hash signs and secrets. */
 export function packComment(run: PackedRun): string {
-  const { plan, verdict, divergence, circumstances, events, environment, rates, needsTrust } = run;
+  const { plan, verdict, divergence, circumstances, events, environment, rates, consent } = run;
   const reported = withoutDoubts(verdict);
   const { proof } = verdictHead({ ...reported, ...(divergence && { divergence }) }, "see x-evidence");
   const bugs = (verdict.knownBugs ?? []).map((bug) => knownBugText(bug, verdict));
@@ -65,7 +68,8 @@ export function packComment(run: PackedRun): string {
     ...section("What was expected", [...expected, ...missed.map(({ text }) => `The run meets the threshold ${text}.`)]),
     ...section("Version", versionLines(plan, environment)),
     ...section("How to reproduce it", [
-      `\`faultline run FILE${needsTrust ? " --trust" : ""}\` runs the plan below. \`--target\` selects another build.`,
+      `\`${commandText(BY_NAME, ["run", "FILE"])}\` runs the plan below. \`--target\` selects another build.`,
+      ...(consent === null ? [] : [consentAdvice(consent)]),
       ...missed
         .slice(0, 1)
         .map(({ figure }) => `With \`--check ${figure}\`, \`shrink\`, \`fixed\` and \`bisect\` follow the threshold.`),

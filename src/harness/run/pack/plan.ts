@@ -3,17 +3,15 @@
 import { basename, isAbsolute } from "node:path";
 import { parseDocument } from "yaml";
 import type { PackedApps } from "../../apps/model/app.ts";
-import { refuseUntrustedApps } from "../../apps/plan/apps.ts";
+import { BY_NAME } from "../../invocation.ts";
 import { isFileTarget, type Plan, type Target } from "../../model/plan.ts";
-import { PlanError } from "../../plan/error.ts";
-import { refuseUntrustedEnv } from "../../plan/member-env.ts";
-import { refuseUntrustedFlags } from "../../plan/member-flags.ts";
 import { planText } from "../../plan/plan.ts";
 import { sharedPlan } from "../../plan/secrets.ts";
 import { asShipped } from "../../plan/shipped.ts";
 import { formatTarget } from "../../plan/target.ts";
 import { BUILT_IN } from "../../registry.ts";
 import { readPlanText } from "../../stored/run-files.ts";
+import { missingConsent } from "../consent.ts";
 
 interface PortablePlan {
   /** The plan's YAML with its seed, without secrets, and with its plugins and target file as files beside it. */
@@ -47,15 +45,15 @@ export function portablePlan(folder: string, stored: Plan, comment: string, pack
   return { text: shared.text, supply };
 }
 
-/** Plugins and targets do not count, because they have a narrower consent. */
-export function needsTrust(plan: Plan): boolean {
-  try {
-    for (const refuse of [refuseUntrustedApps, refuseUntrustedEnv, refuseUntrustedFlags]) refuse(plan, plan.name);
-    return false;
-  } catch (error) {
-    if (error instanceof PlanError) return true;
-    throw error;
-  }
+/** The options, as shell text, that the recipient of the plan must add to `run`. Null if it needs no consent. */
+export function consentOfRecipient(stored: Plan): string | null {
+  return missingConsent(withFilesBeside(stored), BY_NAME);
+}
+
+/** The plan with the paths at which its recipient has its plugins and its target file. */
+export function withFilesBeside(stored: Plan): Plan {
+  const plugins = stored.plugins?.map((file) => basename(file));
+  return { ...stored, target: besidePack(stored.target), ...(plugins && { plugins }) };
 }
 
 /** Rewrites a target file's path as a file next to the pack. */

@@ -15,7 +15,7 @@ import { readCircumstances } from "./circumstances.ts";
 import { packComment } from "./comment.ts";
 import { readCrashes } from "./crashes.ts";
 import { renderWithin } from "./fit.ts";
-import { needsTrust, portablePlan } from "./plan.ts";
+import { consentOfRecipient, portablePlan } from "./plan.ts";
 import type { ShrunkRun } from "./shrunk-run.ts";
 
 interface PackOptions {
@@ -47,7 +47,7 @@ export async function packText(original: string, { shrunk, packApps, log }: Pack
     events,
     environment,
     rates,
-    needsTrust: needsTrust(stored),
+    consent: consentOfRecipient(stored),
   });
   const packed = stored.apps && packApps?.(stored.apps);
   const { text, supply } = portablePlan(folder, stored, comment, packed);

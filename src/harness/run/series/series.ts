@@ -4,6 +4,7 @@
  * ends in an error.
  */
 
+import type { Invocation } from "../../invocation.ts";
 import { EXIT, factsOfError, isFullDisk } from "../../model/exit.ts";
 import {
   classified,
@@ -27,6 +28,8 @@ export interface SeriesContext {
   readonly progress: Progress;
   readonly interruption: Interruption;
   readonly environment: NodeJS.ProcessEnv;
+  /** For the commands that repeat and shrink its runs. Default: `BY_NAME`. */
+  readonly invocation?: Invocation | undefined;
   /** A monotonic clock. Default: `performance.now`. */
   readonly nowMs?: () => number;
   /** The cores that were free since the previous call. Default: measured on this host. */

@@ -2,6 +2,7 @@
 
 import { copyFileSync, mkdirSync, realpathSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
+import { BY_NAME, type Invocation } from "../../invocation.ts";
 import { EXIT } from "../../model/exit.ts";
 import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 import { pagesOf } from "../../report/dashboard/back-links.ts";
@@ -18,6 +19,7 @@ import { addAttempt, createJournal, readJournals, releaseOwnership } from "./jou
 import { MERGED } from "./journal-format.ts";
 import { pruneSuiteRuns } from "./retention.ts";
 import { storeSuiteRun } from "./store.ts";
+import { withRestatedCommands } from "./stored-commands.ts";
 
 /**
  * Merges the last suite run in each of `folders` into a new folder in `out`, and stores it there as `suite` would.
@@ -30,8 +32,9 @@ export function mergeFolders(
   maxAgeMs: number,
   readHistory: SuiteHistoryReader,
   log: (text: string) => void = () => undefined,
+  invocation: Invocation = BY_NAME,
 ): DecidedSuiteRun {
-  const found = folders.map((folder) => ({ folder, last: lastSuiteRun(folder) }));
+  const found = folders.map((folder) => ({ folder, last: withRestatedCommands(lastSuiteRun(folder), invocation) }));
   const [first] = found as [(typeof found)[number]];
   const realPaths = found.map(({ folder }) => realpathSync(folder));
   for (const [i, { folder, last }] of found.entries()) {

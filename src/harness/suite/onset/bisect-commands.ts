@@ -1,8 +1,10 @@
 /** Writes the `bisect` commands of a suite: first what repeats an entry's runs, and then what to search for. */
+
 import { relative } from "node:path";
-import { pathArgument, shellLine } from "../../../base/shell-word.ts";
+import { pathArgument } from "../../../base/shell-word.ts";
 import { readLimits } from "../../bench/compare/limits.ts";
 import { comparedPhase } from "../../bench/compare/load.ts";
+import { commandText, extendedCommand } from "../../invocation.ts";
 import { metricOf } from "../../metrics/metrics.ts";
 import { limitAsWritten, refersToBaseline } from "../../metrics/thresholds.ts";
 import { type Failure, failureName, failureText } from "../../model/failure.ts";
@@ -29,7 +31,7 @@ export function bisectField(
 ): Pick<SuiteEntry, "bisect"> {
   const tracked = line.part === "search" ? [] : line.figures.map(({ name }) => name);
   if (!isSourceTarget(line.target) || (line.outcome !== "failed" && tracked.length === 0)) return {};
-  const command = (...args: readonly string[]): string => shellLine(program, ["bisect", ...args]);
+  const command = (...args: readonly string[]): string => commandText({ program }, ["bisect", ...args]);
   const findings = ended
     .flatMap((attempt) => attempt.findings ?? [])
     .map(({ failure, folder }) => ({
@@ -59,9 +61,9 @@ export function bisectField(
 export function bisectCommand({ run, symptom, firstBad }: Suspect, { good, bad }: BisectEnds): string | null {
   const commands: BisectCommands = run.bisect ?? {};
   const line = (start: string | undefined, question: readonly string[]): string | null =>
-    start === undefined ? null : shellLine(start, [...question, "--good", good, "--bad", bad]);
+    start === undefined ? null : extendedCommand(start, [...question, "--good", good, "--bad", bad]);
   // The bad end is the first bad build, so the search begins with the seed that failed there.
-  const seeded = commands.run && shellLine(commands.run, ["--seed", `${firstBad.run.seed}`]);
+  const seeded = commands.run && extendedCommand(commands.run, ["--seed", `${firstBad.run.seed}`]);
   switch (symptom.kind) {
     case "failure": {
       const finding = commands.findings?.find(({ failure }) => includesFailure([failure], symptom.failure));

@@ -1,7 +1,7 @@
 /** Turns a suite run's attempts into the entries that its history records, each with its evidence. */
 
 import { assert } from "../../../base/assert.ts";
-import { shellLine } from "../../../base/shell-word.ts";
+import { commandText } from "../../invocation.ts";
 import { isReplaceable } from "../../metrics/trends/successions.ts";
 import { hashedBuildText } from "../../model/build.ts";
 import { EXIT } from "../../model/exit.ts";
@@ -269,7 +269,7 @@ function comparisonField(
 ): Pick<SuiteEntry, "comparison"> {
   if (comparison === undefined) return {};
   if (bisectEnds === undefined || entry.kind !== "compare") return { comparison };
-  const bisect = shellLine(program, bisectArguments(entry, bisectEnds, suite));
+  const bisect = commandText({ program }, bisectArguments(entry, bisectEnds, suite));
   // The user's own binary may be compiled with other options than faultline's build of its commit.
   const canBeNamedAgain = isSourceTarget(target) || bisectEnds.bad === target;
   return { comparison: { ...comparison, bisect, ...(canBeNamedAgain && { newPin: bisectEnds.bad }) } };
@@ -304,7 +304,7 @@ function skipped(job: Job, { suite, seed: suiteSeed, shard, program, whyNotRun }
     exitCode: isWaived ? EXIT.pass : EXIT.inconclusive,
     headline,
     evidence: [isWaived ? waive("optional-entry", doubt) : { ...doubt, ...advice }],
-    command: shellLine(program, argumentsOf(job, suite, seed)),
+    command: commandText({ program }, argumentsOf(job, suite, seed)),
     report: null,
     broken: [],
     figures: [],

@@ -2,6 +2,7 @@
  * The user's side of a run on Kubernetes. It creates the pods, and hands the plan to the load pod, which runs the plan
  * and the checks, so that the history has one clock.
  */
+
 import { randomBytes } from "node:crypto";
 import { rmdirSync } from "node:fs";
 import { join } from "node:path";
@@ -9,6 +10,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { LaunchedTarget } from "../../model/plan.ts";
 import { loadPlugins } from "../../plugins/load.ts";
 import { BUILT_IN, type Registry } from "../../registry.ts";
+import { afterRunning, repeatCommand } from "../../run/consent.ts";
 import { RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { throwIfInterrupted } from "../../run/hooks.ts";
@@ -63,7 +65,8 @@ export class RemoteRun {
       throwIfInterrupted(interruption, "the load started");
       throw error;
     });
-    return await new RemoteResults({ ...this.#options, ...started, folder: this.#folder }).collect();
+    const invocation = afterRunning(this.#options.plan, this.#options.invocation);
+    return await new RemoteResults({ ...this.#options, ...started, invocation, folder: this.#folder }).collect();
   }
 
   /** Deletes the namespace, for a forced stop. If the API server is slow, that is left to the next run. */
@@ -120,7 +123,7 @@ export class RemoteRun {
       plan,
       inputs,
       plugins: portablePlugins(registry),
-      command: options.command(this.#folder),
+      command: repeatCommand(this.#folder, options),
       label: options.label,
       keep: options.keep,
       profile,

@@ -28,7 +28,8 @@ import { type Finished, POD_REPORTS, RESULTS_KEPT_HOURS } from "./plan-task.ts";
 const WATCH_INTERVAL_MS = 2000;
 const POD_REPORTS_DIR = `${WORK_FOLDER}/${POD_REPORTS}`;
 
-export interface ResultsOptions extends Pick<RunOptions, "progress" | "interruption" | "noPage" | "noPageOfPass"> {
+export interface ResultsOptions
+  extends Pick<RunOptions, "progress" | "invocation" | "interruption" | "noPage" | "noPageOfPass"> {
   readonly namespace: RunNamespace;
   /** The run folder's name in the load pod. */
   readonly run: string;
@@ -149,7 +150,7 @@ export class RemoteResults {
     try {
       const leases = await readLeaseEvidence(folder);
       if (!noPage && (verdict.exitCode !== EXIT.pass || !noPageOfPass)) {
-        await (await import("../../run/report.ts")).writeRunReport(folder, leases);
+        await (await import("../../run/report.ts")).writeRunReport(folder, this.#options.invocation, leases);
         await writePack(folder, (text) => this.#options.progress.log(text));
       }
       const server = readServer(folder) as RunResult["server"];

@@ -3,7 +3,7 @@
  * them. Arrow keys move, Enter selects, Escape clears. The browser's Back restores the selection and the open folds.
  * The rest of the dashboard works without scripts.
  */
-import { shellWord } from "../../../../base/shell-word.ts";
+import { BY_NAME, commandText } from "../../../invocation.ts";
 import { changeKind, formatChange, formatMetric, NO_VALUE } from "../../../model/format.ts";
 import { type Html, hrefOf, html } from "../../document/html.ts";
 import { unpack } from "../../plot/browser/main.ts";
@@ -102,8 +102,8 @@ function advice(folder: string, runs: readonly ChosenRun[]): Html | string {
   if (runs.length === 1) return "Select a second run to compare it with this one.";
   const reports = runs.flatMap(({ row, at }) => row.reports[at] ?? []);
   if (reports.length < runs.length) return "Their charts cannot be compared: a run folder is no longer kept.";
-  const folders = reports.map((report) => shellWord(`${folder}/${report.replace(/\/[^/]*$/, "")}`));
-  return html`To compare their charts: <code>faultline report ${folders.join(" ")}</code>`;
+  const folders = reports.map((report) => `${folder}/${report.replace(/\/[^/]*$/, "")}`);
+  return html`To compare their charts: <code>${commandText(BY_NAME, ["report", ...folders])}</code>`;
 }
 
 function details(folder: string, runs: readonly ChosenRun[]): Html {

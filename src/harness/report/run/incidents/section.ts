@@ -1,14 +1,13 @@
 /** The report's section on violations and crashes: each with its counterexample, the logs and the next commands. */
 
 import { join } from "node:path";
-import { shellLine, shellWords } from "../../../../base/shell-word.ts";
+import { shellLine } from "../../../../base/shell-word.ts";
 import { faultBeforeExample } from "../../../checks/findings.ts";
 import { type Divergence, namesOf, oddMembers } from "../../../model/divergence.ts";
 import type { RunEvent } from "../../../model/events.ts";
 import { failureName } from "../../../model/failure.ts";
 import { capitalize, clip, formatCount, formatTimestamp, plural } from "../../../model/format.ts";
 import { byHarm } from "../../../model/harm.ts";
-import { NPX_FAULTLINE } from "../../../model/npx.ts";
 import { isExternal, type Plan } from "../../../model/plan.ts";
 import { precedingFault } from "../../../model/preceding-fault.ts";
 import type { Samples } from "../../../model/samples.ts";
@@ -20,7 +19,9 @@ import type { Section } from "../../document/frame.ts";
 import { type Html, html } from "../../document/html.ts";
 import { wallClockText } from "../../plot/scale.ts";
 import { isStaleLinearizableRead } from "../../text/measured/read-cost.ts";
+import { type PageCommands, pageCommand, repeatingCommand } from "../commands.ts";
 import type { Answer } from "../first-screen.ts";
+import { consentAdvice, withCode } from "../repeat.ts";
 import { backdropOf, epochOf } from "../time-axis.ts";
 import { followingOptions } from "../verdict-head.ts";
 import { counterexampleFigure, REASON_MAX_CHARACTERS, withReadMode } from "./counterexample.ts";
@@ -39,7 +40,7 @@ const LISTED_MAX = 40;
 const SIMILAR_MAX = 19;
 const BREAKDOWN_MAX = 8;
 
-interface IncidentContext {
+interface IncidentContext extends PageCommands {
   readonly plan: Plan;
   readonly events: readonly RunEvent[];
   readonly samples: Samples;
@@ -159,7 +160,7 @@ function contextOf(run: IncidentContext, incidents: Incidents, entry: Entry, wit
   const commands = commandsFor(run, incidents, operations, shrink);
   return html`${similarList(similar)}
 ${logs === null || atNs === null ? null : logExcerpt(logs, atNs, title, epochOf(run.samples))}
-<dl class="commands">${commands.map(([purpose, command]) => html`<dt>${purpose}</dt><dd><code>${command}</code></dd>`)}</dl>`;
+<dl class="commands">${commands.map(([purpose, command]) => html`<dt>${purpose}</dt><dd><code>${command}</code></dd>`)}</dl>${run.missingConsent == null ? null : html`<p>${withCode(consentAdvice(run.missingConsent))}</p>`}`;
 }
 
 /** What the members logged when a liveness failure began; null without one. */
@@ -250,25 +251,13 @@ function listed(rest: readonly Incident[]): Html | null {
 export function shrinkCommand(run: IncidentContext, folder: string, incident?: Incident): string | undefined {
   if (isExternal(run.plan.target) || run.plan.isOfTest) return undefined;
   const failure = incident === undefined ? followingOptions(run.verdict) : ["--check", failureOf(incident)];
-  const plugins = (run.plan.plugins ?? []).flatMap((file) => ["--plugin", file]);
-  return commandLine(run, ["shrink", folder, ...failure, ...plugins]);
+  return pageCommand(run, ["shrink", folder, ...failure]);
 }
 
 function failureOf({ check, crash, logged, finding: { rule } }: Incident): string {
   if (logged !== undefined && crash === undefined) return failureName(loggedWith(logged.signature));
   if (check === null) return "crash";
   return rule !== undefined && check.rules?.includes(rule) ? `${check.check} (${rule})` : check.check;
-}
-
-/** Starts faultline as the run was started. The stored command is input, so only the script's path is taken from it. */
-function commandLine({ samples }: IncidentContext, words: readonly string[]): string {
-  const recorded = shellWords(samples.command) ?? [];
-  const [runner, script = "", subcommand] = recorded;
-  const isScript = runner === "node" && subcommand === "run" && !script.startsWith("-");
-  const byName = samples.command.startsWith(`${NPX_FAULTLINE} `) ? NPX_FAULTLINE : "faultline";
-  // A plan that needed consent to run needs it to be shrunk, and its applications' files to be packed.
-  const trust = recorded.includes("--trust") ? ["--trust"] : [];
-  return shellLine(isScript ? shellLine("node", [script]) : byName, [...words, ...trust]);
 }
 
 /** Pairs of a purpose and its command. */
@@ -282,10 +271,11 @@ function commandsFor(
   const records = isInEpochs
     ? `${shellLine("zgrep", ["-hE", pattern, join(folder, RUN_FILES.epochs)])}/*/${RUN_FILES.history}`
     : shellLine("zgrep", ["-E", pattern, join(folder, RUN_FILES.history)]);
+  const repeat = repeatingCommand(run, folder);
   return [
-    ["Repeat the run", run.samples.command],
+    ...(repeat === undefined ? [] : [["Repeat the run", repeat] as const]),
     ...(shrink === undefined ? [] : [["Shrink it", shrink] as const]),
-    ["Pack it for a bug report", `${commandLine(run, ["pack", folder])} > run.yaml`],
+    ["Pack it for a bug report", `${pageCommand(run, ["pack", folder])} > run.yaml`],
     ...(operations.length === 0 ? [] : [["Print the operations", records] as const]),
   ];
 }

@@ -1,8 +1,9 @@
 /** Deletes the namespaces that killed runs left behind, except those whose results can still be fetched. */
+
 import { setTimeout as delay } from "node:timers/promises";
-import { shellLine } from "../../../../base/shell-word.ts";
 import { thisProcess } from "../../../host/owner.ts";
 import { isRunning } from "../../../host/pid.ts";
+import { BY_NAME, commandText } from "../../../invocation.ts";
 import type { KubernetesApi } from "../api/api.ts";
 import { type ApiObject, type List, type Metadata, type Pod, selecting } from "../api/objects.ts";
 import { hasStatus, KubernetesError } from "../error.ts";
@@ -82,7 +83,7 @@ async function holdsResults(api: KubernetesApi, namespace: Metadata, signal: Abo
 export function fetchCommand({ client }: KubernetesApi, namespace: string): string {
   const { context, kubeconfig } = client.settings;
   const file = kubeconfig === undefined ? [] : ["--kubeconfig", kubeconfig];
-  return shellLine("faultline", ["fetch", namespace, "--kube-context", context, ...file]);
+  return commandText(BY_NAME, ["fetch", namespace, "--kube-context", context, ...file]);
 }
 
 /** This process as the observer of namespaces, now. */

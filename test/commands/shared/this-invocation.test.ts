@@ -4,7 +4,7 @@ import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { test } from "node:test";
 import { shellLine } from "../../../src/base/shell-word.ts";
-import { programText } from "../../../src/commands/shared/program-text.ts";
+import { programText } from "../../../src/commands/shared/this-invocation.ts";
 import { temporaryFolder } from "../../support/resources.ts";
 
 const root = temporaryFolder();

@@ -1,13 +1,27 @@
-/** Builds shell command lines that users can paste to run faultline again. */
+/** How the user started this process, and what they consented to, for the commands that it prints. */
 
 import { existsSync, realpathSync } from "node:fs";
 import { basename, delimiter, join, relative } from "node:path";
 import { shellLine } from "../../base/shell-word.ts";
 import { programIn } from "../../harness/host/exec.ts";
-import { NPX_FAULTLINE } from "../../harness/model/npx.ts";
+import { BY_NAME, type Invocation } from "../../harness/invocation.ts";
+import type { PluginOptions } from "./plugin-options.ts";
 
-const NAME = "faultline";
+const NAME = BY_NAME.program;
+/** Commands travel in reports. Without the option, npx would fetch the registry's package of this name elsewhere. */
+const NPX_FAULTLINE = "npx --no-install faultline";
 const PACKAGE_PROGRAMS = join("node_modules", ".bin");
+
+let consent: Omit<Invocation, "program"> = {};
+
+/** Records the consent among the options of the command that is about to run. */
+export function recordConsent({ plugin, trust }: PluginOptions): void {
+  consent = { plugins: plugin, trust };
+}
+
+export function thisInvocation(): Invocation {
+  return { ...consent, program: programText() };
+}
 
 /**
  * Returns how the user invoked faultline: by its name or through npx if that starts this same installation from
@@ -41,9 +55,4 @@ function programsOfNpx({
 /** The folders of the PATH, without those that a package manager adds for the duration of a script. */
 function pathOfShell({ PATH = "", npm_config_user_agent: packageManager }: NodeJS.ProcessEnv): readonly string[] {
   return PATH.split(delimiter).filter((folder) => packageManager === undefined || !folder.endsWith(PACKAGE_PROGRAMS));
-}
-
-/** Returns a shell-quoted command line that invokes faultline with the arguments `words`. */
-export function commandText(words: readonly string[]): string {
-  return shellLine(programText(), words);
 }

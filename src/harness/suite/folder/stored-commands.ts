@@ -1,0 +1,55 @@
+/**
+ * Restates the commands of stored suite runs for the user who reads them. A history or a shard may be another user's,
+ * and a CI job runs the `bisect` command that a suite derives from them.
+ */
+
+import { type Invocation, restatedCommand } from "../../invocation.ts";
+import type { BisectCommands } from "../../model/onset.ts";
+import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
+import type { SuiteHistoryReader } from "../../stored/suite-history.ts";
+
+type Restate = (command: string) => string;
+
+/** A reader that applies `withRestatedCommands`, once for each suite run that `read` returns. */
+export function restatingReader(read: SuiteHistoryReader, invocation: Invocation): SuiteHistoryReader {
+  const restated = new WeakMap<SuiteRun, SuiteRun>();
+  const restate = (suiteRun: SuiteRun): SuiteRun => {
+    const result = restated.get(suiteRun) ?? withRestatedCommands(suiteRun, invocation);
+    restated.set(suiteRun, result);
+    return result;
+  };
+  return (reportsDir) => {
+    const history = read(reportsDir);
+    return { ...history, suiteRuns: history.suiteRuns.map(restate) };
+  };
+}
+
+/** The suite run's own `bisect` is dropped. It is for the job that made the run, and its onset has the same command. */
+export function withRestatedCommands({ bisect: _, ...suiteRun }: SuiteRun, invocation: Invocation): SuiteRun {
+  const restate: Restate = (command) => restatedCommand(command, invocation);
+  return { ...suiteRun, runs: suiteRun.runs.map((run) => restatedEntry(run, restate)) };
+}
+
+function restatedEntry(run: SuiteEntry, restate: Restate): SuiteEntry {
+  const { bisect, comparison, onsets } = run;
+  const command = restate(run.command);
+  // A long history has many entries, and most of them need no copy.
+  if (command === run.command && (bisect ?? comparison?.bisect ?? onsets) === undefined) return run;
+  const withBisect = <Holder extends { readonly bisect?: string }>(holder: Holder): Holder =>
+    holder.bisect === undefined ? holder : { ...holder, bisect: restate(holder.bisect) };
+  return {
+    ...run,
+    command,
+    ...(bisect && { bisect: restatedBisections(bisect, restate) }),
+    ...(comparison && { comparison: withBisect(comparison) }),
+    ...(onsets && { onsets: onsets.map(withBisect) }),
+  };
+}
+
+function restatedBisections({ run, paired, findings }: BisectCommands, restate: Restate): BisectCommands {
+  return {
+    ...(run !== undefined && { run: restate(run) }),
+    ...(paired && { paired: { ...paired, command: restate(paired.command) } }),
+    ...(findings && { findings: findings.map((finding) => ({ ...finding, command: restate(finding.command) })) }),
+  };
+}
