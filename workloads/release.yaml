@@ -82,7 +82,7 @@ plans:
       api: { clients: 3, ratePerSecond: 60, gateway: true }
       flags.feature-gates: LeaseCheckpoint=true
   - bugs/etcd-15247
-  # Some builds, such as `ts@git:`, have no program that restores a backup.
+  # Some builds, such as an image without `etcdutl`, have no program that restores a backup.
   - { plan: restore, skipIfUnsupported: true, set: { clientTls: mutual } }
   # The plan's own limits allow for the noise of 20 minutes. In half the time, the same noise is twice the slope.
   # Only memory gates, because it needs no /metrics. Steady growth of anything else is a warning.

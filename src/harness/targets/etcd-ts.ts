@@ -10,12 +10,13 @@ import { MEMBER_NODE_OPTIONS, nodeCommand } from "../../base/node-options.ts";
 import { MUTANT_NAMES } from "../../mutants/names.ts";
 import { CommandFailure, runCommand } from "../host/exec.ts";
 import { PACKAGE_FOLDER } from "../host/package.ts";
-import { type BuildIdentity, buildText } from "../model/build.ts";
+import { type BuildIdentity, buildText, commitText } from "../model/build.ts";
 import type { EtcdTsTarget, GitSource, ImageSource, MutantTarget } from "../model/plan.ts";
 import { withBuildErrors } from "./build-errors.ts";
 import { buildHash, fileChecksum } from "./build-hash.ts";
 import { etcdFlags } from "./command-line.ts";
 import { etcdTsMemberImage, etcdTsRestoreTool, findEtcdTsImage } from "./etcd-ts-image.ts";
+import { NoRestoreProgram } from "./go-etcd-restore.ts";
 import { formatImage, IMAGE_NEEDS_DOCKER, parseImage, whyNotImage } from "./image-spec.ts";
 import { packageIdentity } from "./package-identity.ts";
 import { buildTsSource } from "./source/build-ts.ts";
@@ -55,6 +56,12 @@ export const HEALTHY = "healthy";
  * The folder in which the servers' programs are found by path, because the harness must not import the server's code.
  */
 const SOURCE_ROOT = join(PACKAGE_FOLDER, "dist", "src");
+
+const SERVER_PROGRAM = "dist/src/etcd/main.js";
+/** The first release lacks it. */
+const RESTORE_MODULE = "dist/src/etcdctl/restore.js";
+/** Where docker/Dockerfile puts the package. */
+const IMAGE_ROOT = "/app";
 
 /** The server of another built package, whose folder is `root`. */
 type FoundPackage = Required<Executable> & { readonly root: string };
@@ -209,6 +216,7 @@ function sourceBuild(source: GitSource): Partial<ServerBuild> {
   return {
     ...WITH_HOOKS,
     hasLocalImage: true,
+    findRestoreTool: (context, builder) => sourceRestoreTool(source, context, builder),
     async image(context, builder) {
       const { root, label, identity } = await findSourceBuild(source, context);
       return { ...(await imageOf(variantOf(null, context), builder, root)), label, identity };
@@ -230,6 +238,25 @@ async function restoreToolOf(builder: ImageBuilder | undefined, root?: string): 
   if (builder !== undefined) return { image: await builder.fromStage("etcd-ts", root), command: ["etcdctl-ts"] };
   const folder = root === undefined ? SOURCE_ROOT : join(root, "dist", "src");
   return { command: [process.execPath, join(folder, "etcdctl", "main.js")] };
+}
+
+/**
+ * The server's own `snapshot restore`. A build from source has no program etcdctl-ts, but the server imports that code,
+ * so every build has it at no cost, also one that an earlier release has cached. Rejects with `TargetError`.
+ */
+async function sourceRestoreTool(
+  source: GitSource,
+  context: ResolveContext,
+  builder: ImageBuilder | undefined,
+): Promise<RestoreTool> {
+  const { root, identity } = await builtSource(source, context);
+  if (!existsSync(join(root, RESTORE_MODULE)))
+    throw new NoRestoreProgram(
+      `restoring a backup needs \`snapshot restore\`, which etcd-ts ${commitText(identity)} lacks`,
+    );
+  if (builder === undefined) return { command: [process.execPath, join(root, SERVER_PROGRAM)] };
+  // The compiler does not make the program executable.
+  return { image: await builder.fromStage("etcd-ts", root), command: ["node", `${IMAGE_ROOT}/${SERVER_PROGRAM}`] };
 }
 
 async function imageOf(mutant: string | null, builder: ImageBuilder, root?: string): Promise<ContainerImage> {
@@ -257,7 +284,7 @@ async function ownName(mutant: string | null, context: ResolveContext): Promise<
 export async function findInPackage(directory: string, context: ResolveContext): Promise<FoundPackage> {
   const root = resolveUserPath(directory, context.environment);
   checkPackage(root);
-  const main = join(root, "dist", "src", "etcd", "main.js");
+  const main = join(root, SERVER_PROGRAM);
   const advice = "run npm ci && npm run build there";
   if (!existsSync(main)) throw new TargetError(`${root} is not built: ${advice}`);
   try {
@@ -271,9 +298,13 @@ export async function findInPackage(directory: string, context: ResolveContext):
   return { root, command: memberCommand(main), label: `etcd-ts ${buildText(identity)}`, identity };
 }
 
-async function findSourceBuild(source: GitSource, context: ResolveContext): Promise<FoundPackage> {
+function builtSource(source: GitSource, context: ResolveContext): ReturnType<typeof buildTsSource> {
   const building = pinned(formatSource("ts", source), () => buildTsSource(source, context));
-  const built = await withBuildErrors(building, context.signal);
+  return withBuildErrors(building, context.signal);
+}
+
+async function findSourceBuild(source: GitSource, context: ResolveContext): Promise<FoundPackage> {
+  const built = await builtSource(source, context);
   const identity = { ...(await serverIdentity(built.root, context)), ...built.identity };
   const command = etcdTsCommand(variantOf(null, context), join(built.root, "dist", "src"));
   return { root: built.root, command, label: `etcd-ts ${buildText(identity)}`, identity };

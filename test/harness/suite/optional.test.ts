@@ -125,14 +125,22 @@ test("a core names required entries, and one for each target", async () => {
 });
 
 test("a fault that the build cannot take skips an entry by name, but only with skipIfUnsupported", async (t) => {
+  const withoutTool = (kind) => ({
+    ...kind,
+    describe: (one) => ({ ...kind.describe(one), findRestoreTool: undefined }),
+  });
+  const registry = {
+    ...BUILT_IN,
+    targets: BUILT_IN.targets.map((kind) => (kind.name === "ts" ? withoutTool(kind) : kind)),
+  };
   const load = (skip: boolean, more = {}) => {
     const text = `{ name: s, budget: 5m, mustFail: null, plans: [short, { plan: restore, skipIfUnsupported: ${skip} }] }`;
-    return loadSuite("-", { registry: BUILT_IN, target: ["ts@git:."], ...more }, text);
+    return loadSuite("-", { registry, target: ["ts@git:."], ...more }, text);
   };
   const { outcome, runs } = await fakeSuiteRunner(t).run(await load(true), () => ({}));
   assert.deepEqual([outcome.status, ...runs.map((run) => run.outcome)], ["PASS", "passed", "skipped"]);
   assert.match(runs[1].headline, /^Skipped: fault restore-backup-leader: this target has no program that restores/);
-  assert.equal((await load(true, { target: ["ts"] })).entries[1].whyUnfit, undefined);
+  assert.equal((await load(true, { registry: BUILT_IN })).entries[1].whyUnfit, undefined);
   await assert.rejects(load(false, { refusesImpossible: true }), /has no program that restores/);
 
   const statusAfter = async (skip: boolean, missing?: string) => {

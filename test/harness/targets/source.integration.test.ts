@@ -22,6 +22,7 @@ import { findProgram } from "../../../src/harness/targets/resolve.ts";
 import { withPinnedSources } from "../../../src/harness/targets/source/pinned.ts";
 import { ScratchRepository } from "../../support/git.ts";
 import { NO_DOWNLOADS } from "../../support/no-downloads.ts";
+import { standInFiles, standInTools } from "../../support/stand-in-source.ts";
 import { temporaryDirectory } from "../cluster/support.ts";
 import { KINDS, PLAN } from "./source-kinds.ts";
 
@@ -175,6 +176,25 @@ test("commits of etcd-ts share their dependencies by lock file, and their build 
   const { command, label } = await find("ts@git:DIR", true);
   assert.match(`${label}: ${command.join(" ")}`, /^etcd-ts 9\.0\.0 \(\w{7}-dirty\): .*mutants\/main\.js healthy$/);
   assert.ok(existsSync(join(command.at(-2) as string, "../../../../node_modules/.bin/tsc")));
+});
+
+test("a commit of etcd-ts restores with its server, without another build, unless it is too old for that", async (t) => {
+  const folder = temporaryDirectory(t);
+  const repository = new ScratchRepository(join(folder, "store"));
+  const { "src/etcdctl/restore.ts": _, ...older } = standInFiles();
+  const commits = [repository.commit("older", older), repository.commit("newer", standInFiles())];
+  const messages: string[] = [];
+  const context = { environment: standInTools(folder), log: (text: string) => messages.push(text), signal: t.signal };
+  const find = (commit: string, restoresBackup: boolean) =>
+    findProgram(readLaunchedTarget(`ts@git:${repository.root}#${commit}`, KINDS, "test"), KINDS, {
+      ...context,
+      restoresBackup,
+    });
+  const { command } = await find(commits[1], false);
+  messages.length = 0;
+  assert.deepEqual((await find(commits[1], true)).restoreTool, { command: [process.execPath, command.at(-1)] });
+  assert.deepEqual(messages, []);
+  await assert.rejects(find(commits[0], true), { missing: "restore-program" });
 });
 
 test("index flags hide neither an edit nor a deletion", async (t) => {
