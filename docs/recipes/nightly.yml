@@ -1,5 +1,5 @@
-# Runs your faultline suite every night on GitHub Actions. Save this file as .github/workflows/nightly.yml, and adapt
-# the lines that are marked CHANGE. The manual has more: docs/guide/ci.md, "A nightly suite on GitHub".
+# Runs your faultline suite on etcd-ts every night on GitHub Actions. Save this file as .github/workflows/nightly.yml,
+# and adapt the lines that are marked CHANGE. The manual has more: docs/guide/ci.md, "A nightly suite on GitHub".
 name: nightly
 on:
   schedule:
@@ -22,10 +22,10 @@ jobs:
         with: { fetch-depth: 0 }
       - uses: actions/setup-node@v7
         with: { node-version: 26 }
-      # faultline builds Go etcd from the clone. CHANGE: if your store has a build procedure of its own, build it and
-      # its last release here, and name the binaries below, as in etcd=./bin/etcd.
-      - uses: actions/setup-go@v7
-        with: { go-version: stable }
+      # faultline builds etcd-ts from the clone. CHANGE: for Go etcd, write etcd@git: in place of both ts@git: below, and
+      # add the following step. For other stores, see docs/guide/ci.md, "Recipes".
+      # - uses: actions/setup-go@v7
+      #   with: { go-version: stable }
       # A hosted runner starts with an empty disk, so the suite's history and dashboard are kept in a branch.
       - name: Restore the history
         id: restore
@@ -42,7 +42,7 @@ jobs:
       - uses: OWNER/faultline/.github/actions/faultline@COMMIT
         id: suite
         with:
-          args: suite suite.yaml --target etcd@git:.#HEAD --against etcd@git:.#v1.0.0 --new
+          args: suite suite.yaml --target ts@git:.#HEAD --against ts@git:.#v1.0.0 --new
       # Each save replaces the only commit of faultline-history. A run on a branch other than the default branch is
       # compared with the saved history, but is not added to it.
       - name: Save the history and the dashboard

@@ -1,6 +1,8 @@
 /**
- * The manual's CI recipes work as printed: their shell steps run here, in a user's repository, against Go etcd.
+ * The manual's CI recipes work as printed: their shell steps run here, in a user's repository of a stand-in for
+ * etcd-ts. The variant with a build procedure of its own runs against Go etcd.
  */
+
 import assert from "node:assert/strict";
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -16,13 +18,15 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { test } from "node:test";
 import { runInNewContext } from "node:vm";
 import { parse } from "yaml";
+import { readSuiteHistory } from "../../src/harness/stored/suite-history.ts";
 import { eventually, isInstalled } from "../support/etcd-server.ts";
 import { nightlyTest } from "../support/nightly.ts";
 import { temporaryFolder } from "../support/resources.ts";
+import { standInFiles, standInTools } from "../support/stand-in-source.ts";
 import { readPage } from "./markdown.ts";
 import { evaluateExpression, readRecipe } from "./recipes.ts";
 
@@ -64,7 +68,12 @@ const scratch = temporaryFolder();
 const DOWNLOAD = join(scratch, "action");
 const skip = !(isInstalled("etcd") && isInstalled("make")) && "no etcd or no make on the PATH";
 
-let environment: NodeJS.ProcessEnv = { ...process.env, NO_COLOR: "1", npm_config_prefer_offline: "true" };
+let environment: NodeJS.ProcessEnv = {
+  ...process.env,
+  ...standInTools(scratch),
+  NO_COLOR: "1",
+  npm_config_prefer_offline: "true",
+};
 for (const role of ["AUTHOR", "COMMITTER"])
   environment = { ...environment, [`GIT_${role}_NAME`]: "user", [`GIT_${role}_EMAIL`]: "user@example.com" };
 
@@ -80,20 +89,22 @@ function runOrFail(script: string, cwd: string, variables: NodeJS.ProcessEnv = {
   return output;
 }
 
-/** Creates a repository whose `make build` produces bin/etcd, and notes the commit's subject in bin/commit. */
+/** Creates a repository whose `make build` produces bin/etcd. */
 function project(name: string, files: Readonly<Record<string, string>>): string {
   const folder = join(scratch, name);
   mkdirSync(folder);
-  const makefile =
-    'build:\n\tmkdir -p bin && ln -sf "$$(command -v etcd)" bin/etcd\n\tgit log -1 --format=%s >bin/commit\n';
-  for (const [file, text] of Object.entries({ Makefile: makefile, ...files })) writeFileSync(join(folder, file), text);
+  const makefile = 'build:\n\tmkdir -p bin && ln -sf "$$(command -v etcd)" bin/etcd\n';
+  for (const [file, text] of Object.entries({ Makefile: makefile, ...files })) {
+    mkdirSync(dirname(join(folder, file)), { recursive: true });
+    writeFileSync(join(folder, file), text);
+  }
   runOrFail("git init -qb main . && git add . && git commit -qm first", folder);
   return folder;
 }
 
 /** Like `project`, with a branch `change` that `main` has moved on from, and their merge in the branch `merged`. */
 function pullRequest(name: string, files: Readonly<Record<string, string>>): string {
-  const folder = project(name, files);
+  const folder = project(name, { ...standInFiles(), ...files });
   const commit = "git commit -q --allow-empty -m";
   runOrFail(`git switch -qc change && ${commit} draft && ${commit} change`, folder);
   runOrFail(`git switch -q main && ${commit} newer`, folder);
@@ -107,9 +118,11 @@ function cloneOf(origin: string, options = ""): string {
   return folder;
 }
 
-/** The subjects of the commits from which a recipe has built the target and the base. */
+/** The subjects of the commits that the last suite run has tested as the target and as the previous build. */
 function builtCommits(folder: string): string[] {
-  return ["bin/commit", ".base/bin/commit"].map((file) => readFileSync(join(folder, file), "utf8").trim());
+  const [run] = readSuiteHistory(join(folder, "reports")).suiteRuns.at(-1).runs;
+  const revisions = [run.build.commit, run.previous.target.replace("ts@git:.#", "")];
+  return revisions.map((revision) => runOrFail(`git log -1 --format=%s ${revision}`, folder).trim());
 }
 
 /** Copies the sources without packages or programs, as a runner does for each job, and returns the action's path. */
@@ -227,7 +240,7 @@ test("every recipe uploads the pages and the packs, and nothing else of a run fo
 
 test("every recipe for pull requests compares with its build of the base", () => {
   for (const text of [WORKFLOWS.gate, GITLAB, JENKINS])
-    assert.match(text, /suite pull-request .*--against etcd=\.base\/bin\/etcd /);
+    assert.match(text, /suite pull-request --target "?ts@git:\.#HEAD"? --against "?ts@git:\.#/);
 });
 
 test("the action's cache key changes with the inputs of the build, and with nothing else", () => {
@@ -260,7 +273,7 @@ nightlyTest("the action builds once, even if the gate fails, and later jobs and 
   assert.equal(stepsOf("validate plan.yaml", action, []), "Compute Run");
 });
 
-test("the GitHub gate builds the base, and fails with the exit code, an annotation and a summary", { skip }, () => {
+test("the GitHub gate builds the base, and fails with the exit code, an annotation and a summary", () => {
   const origin = pullRequest("gate", { ...TINY_GATE, "plan.yaml": PLAN + UNREACHABLE_THRESHOLD });
   const workflow = WORKFLOWS.gate;
   const [checkout] = parse(workflow).jobs.faultline.steps;
@@ -268,9 +281,20 @@ test("the GitHub gate builds the base, and fails with the exit code, an annotati
   const { failures, log, outputs, summary } = runWorkflow(workflow, folder);
   assert.deepEqual(builtCommits(folder), ["merged", "newer"]);
   assert.deepEqual([failures, outputs], [[1], "exit-code=1\n"], log);
-  assert.match(log, /^::error title=faultline plan\.yaml .*etcd=\.\/bin\/etcd::.*put\.steady\.errors < 0%25/m);
+  assert.match(log, /^::error title=faultline plan\.yaml .*ts@git%3A\.#HEAD::.*put\.steady\.errors < 0%25/m);
   assert.match(summary, /^### ❌ FAIL: plan.*put\.steady\.errors\D+0\D+3\D+3\b/);
   assert.match(readFileSync(join(folder, "reports/junit.xml"), "utf8"), /<failure /);
+});
+
+nightlyTest("the GitHub gate also runs a store with a build procedure of its own", { skip }, () => {
+  const origin = pullRequest("own-build", { ...TINY_GATE, "plan.yaml": PLAN });
+  const folder = cloneOf(origin, "--branch merged --depth 2");
+  runOrFail(blockMatching(/^make build\n/), folder, { base: "HEAD^" });
+  const workflow = WORKFLOWS.gate
+    .replace("ts@git:.#HEAD^", "etcd=.base/bin/etcd")
+    .replace("ts@git:.#HEAD", "etcd=./bin/etcd");
+  const { failures, log } = runWorkflow(workflow, folder);
+  assert.deepEqual(failures, [], log);
 });
 
 test("the lines that a failed gate prints make it pass with --known", () => {
@@ -331,7 +355,7 @@ test("cancelling the job interrupts faultline, which stops its cluster, and the 
 nightlyTest("the nightly workflow carries its history from one empty runner to the next", { skip }, () => {
   const suite = "name: mine\nbudget: 5m\nplans: [{ plan: plan.yaml, comparePrevious: true }]\nmustFail: null\n";
   const origin = project("origin", { "plan.yaml": PLAN, "suite.yaml": suite });
-  const workflow = WORKFLOWS.nightly.replaceAll(/etcd@git:\S+/g, "etcd");
+  const workflow = WORKFLOWS.nightly.replaceAll(/ts@git:\.\S+/g, "etcd");
   for (const runner of [cloneOf(origin), cloneOf(origin)]) {
     const { failures, log } = runWorkflow(workflow, runner);
     assert.deepEqual(failures, [], log);

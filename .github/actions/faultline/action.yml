@@ -3,7 +3,7 @@ description: Runs a faultline command against an etcd-v3 store, and fails the st
 inputs:
   args:
     description: >-
-      The command and its options, such as `run quickstart --target etcd=./bin/etcd`. Split at white space; quotes
+      The command and its options, such as `run quickstart --target ts@git:.#HEAD`. Split at white space; quotes
       group words, and nothing is expanded.
     required: true
   root:
