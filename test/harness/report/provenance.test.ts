@@ -1,4 +1,5 @@
 /** The head of every page gives the store, its build and the date. */
+
 import assert from "node:assert/strict";
 import { cpSync, globSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -12,6 +13,8 @@ import { writePair } from "../../../src/harness/report/pair/write.ts";
 import { writeReport } from "../../../src/harness/report/run/write.ts";
 import { saveResult } from "../../../src/harness/run/series/save-result.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../../src/harness/stored/suite-history.ts";
+import { CONFORMANCE } from "../../../src/harness/suite/kinds/conformance.ts";
+import { HUNTS } from "../../../src/harness/suite/kinds/hunts.ts";
 import { RESULTS } from "../../commands/golden/results.ts";
 import { temporaryFolder } from "../../support/resources.ts";
 import { documentOf, PASSED, pageIn, resultOf } from "../reproduce/hunt/report/pages.ts";
@@ -132,4 +135,13 @@ test("a build is not repeated, many are counted, and a stored date that is none 
   const release = { name: "etcd 3.7.5 (go1.26.8)", build: { ...BUILD, version: "3.7.5" } };
   assert.equal(provenanceText({ stores: [release, release], startedAt: "" }), "etcd 3.7.5 (go1.26.8), commit f09421d");
   assert.equal(provenanceText({ stores: [..."abcdef"].map((name) => ({ name })) }), "a · b · c · d · 2 more builds");
+});
+
+test("a suite records the build of a hunt and of a conformance test, which may be its only entries", async () => {
+  const { outcome, json } = await golden("conformance");
+  const ended = { entry: { name: "hunt", target: "ts" }, folder: root };
+  const hunted = { outcome, kinds: [], groups: [], stores: [{ name: "etcd-ts", build: BUILD }] };
+  assert.match(HUNTS.read(hunted, {}, ended).version, STORE);
+  const tested = { outcome, report: null, targets: [{ ...json.targets[0], build: BUILD }] };
+  assert.match(CONFORMANCE.read(tested, {}, ended).version, STORE);
 });

@@ -14,20 +14,29 @@ export interface Provenance {
 }
 
 const STORES_MAX = 4;
+const SEPARATOR = " · ";
 
 /** For example "etcd-ts, build 0.1.0 (f09421d) · conformance test · Fri 18 Dec 2026, 02:00 UTC". */
-export function provenanceText({ stores, about, startedAt = "" }: Provenance): string {
+export function provenanceText(provenance: Provenance): string {
+  return [subjectText(provenance), dateText(provenance)].filter(Boolean).join(SEPARATOR);
+}
+
+export function provenanceHtml(provenance: Provenance): Html {
+  const [subject, date] = [subjectText(provenance), dateText(provenance)];
+  return html`<span class="soft provenance">${subject}${subject && date ? SEPARATOR : ""}<time>${date}</time></span>`;
+}
+
+function subjectText({ stores, about }: Provenance): string {
   const all = distinctStores(stores);
-  const startedMs = Date.parse(startedAt);
   return [
     ...all.slice(0, STORES_MAX).map(testedStoreText),
     ...(all.length > STORES_MAX ? [plural(all.length - STORES_MAX, "more build")] : []),
     ...(about ? [about] : []),
-    // The stored date of an earlier release is any text.
-    ...(Number.isNaN(startedMs) ? [] : [startTimeOf({ startedAt: new Date(startedMs).toISOString() })]),
-  ].join(" · ");
+  ].join(SEPARATOR);
 }
 
-export function provenanceHtml(provenance: Provenance): Html {
-  return html`<span class="soft provenance">${provenanceText(provenance)}</span>`;
+/** Null if the stored text is no date. */
+function dateText({ startedAt = "" }: Provenance): string | null {
+  const startedMs = Date.parse(startedAt);
+  return Number.isNaN(startedMs) ? null : startTimeOf({ startedAt: new Date(startedMs).toISOString() });
 }

@@ -36,7 +36,7 @@ header h1, header p { overflow-wrap: anywhere; } header p { max-width: none; } .
 :is(.facts, .scroll) + p { margin-top: 12px; } pre.command { white-space: pre-wrap; overflow-wrap: anywhere; }
 header p { margin-bottom: 6px; } header p.soft { font-size: 13px; margin-bottom: 4px; } header .next { margin-top: 10px; }
 header .warning { padding: 5px 12px; margin: 6px 0; font-size: 14px; } header > :is(.scroll, .facts, .tiles, figure) { margin-block: 10px; }
-.provenance { font-size: 13px; overflow-wrap: anywhere; } .badge + .provenance { margin-left: 4px; }
+.provenance { font-size: 13px; overflow-wrap: anywhere; } .provenance time { white-space: nowrap; } .badge + .provenance { margin-left: 4px; }
 .scroll { overflow-x: auto; }
 table { border-collapse: collapse; width: 100%; background: var(--card); border: 1px solid var(--line);
   font-variant-numeric: tabular-nums; font-size: 14px; }

@@ -1,9 +1,11 @@
 /** The entry that runs `faultline conformance`, against the previous build if there is one. */
+
 import { basename, dirname } from "node:path";
 import { ROWS_WITH_GATEWAY } from "../../conformance/catalogue.ts";
 import { differentialText } from "../../conformance/differential/evidence.ts";
 import { countsText } from "../../conformance/matrix.ts";
 import { withMissingPathsMerged } from "../../conformance/missing-paths.ts";
+import { testedStoreText } from "../../model/build.ts";
 import { CONFORMANCE_CHECKS, ROW_CHECK, ROW_CLASSES, shapeInRowClass } from "../../model/failure.ts";
 import { headlineOf } from "../../model/outcome.ts";
 import { isExternal, loadDurationMs } from "../../model/plan.ts";
@@ -89,8 +91,10 @@ function rowsOf({ outcome, report, targets }: ConformanceReport): Partial<Attemp
   const compared = targets
     .flatMap(({ differential, extraDifferential }) => [differential ?? [], extraDifferential ?? []].flat())
     .map(differentialText);
-  const bothBuilds = targets[0]?.differential?.builds;
+  const [tested] = targets;
+  const bothBuilds = tested?.differential?.builds;
   return {
+    ...(tested && { version: testedStoreText({ name: tested.description, build: tested.build }) }),
     ...(bothBuilds && { bothBuilds }),
     headline: headlineOf(outcome, `Rows: ${[...targets.map(countsText), ...compared].join("; ")}`),
     folder: report === null ? null : basename(dirname(report)),

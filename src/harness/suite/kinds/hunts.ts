@@ -1,6 +1,8 @@
 /** The entries that run `faultline hunt`: random plans, for a budget of their own. */
+
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { testedStoreText } from "../../model/build.ts";
 import { headlineOf } from "../../model/outcome.ts";
 import { withProxies } from "../../model/proxies.ts";
 import { kindOf } from "../../run/launch/extra-targets.ts";
@@ -69,7 +71,7 @@ function folderName({ name, target }: PortableEntry): string {
   return `${name} on ${target}`.replace(/[^\w.@+]+/g, "-").slice(-FOLDER_NAME_MAX);
 }
 
-function findingsOf({ outcome, kinds, groups }: HuntReport): Partial<Attempt> {
+function findingsOf({ outcome, kinds, groups, stores: [store] = [] }: HuntReport): Partial<Attempt> {
   const causes = groups.map(({ cause, symptoms }) => [
     cause,
     symptoms.flatMap(({ failure, isWaived }) => (isWaived ? [] : failure)),
@@ -79,6 +81,7 @@ function findingsOf({ outcome, kinds, groups }: HuntReport): Partial<Attempt> {
     .flatMap(({ failure, isWaived, folder }) => (isWaived || folder === "" ? [] : { failure, folder }));
   return {
     ...(findings.length > 0 && { findings }),
+    ...(store && { version: testedStoreText(store) }),
     headline: headlineOf(outcome, "Nothing found"),
     broken: [...new Set(kinds.flatMap(({ cause }) => (cause.kind === "violation" ? [cause.check] : [])))],
     causes: Object.fromEntries(causes),

@@ -1,9 +1,11 @@
 /** Runs faultline in a child process, and collects its exit code, JSON result and progress. */
+
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import type { Comparison } from "../../bench/compare/comparison.ts";
 import type { TargetConformance } from "../../conformance/conformance.ts";
 import { watchChild } from "../../host/watchdog.ts";
+import type { TestedStore } from "../../model/build.ts";
 import type { StopSignal } from "../../model/events.ts";
 import { EXIT, SIGNAL_EXITS } from "../../model/exit.ts";
 import type { Failure } from "../../model/failure.ts";
@@ -24,6 +26,7 @@ export interface RunReport {
 /** What a suite reads of the output of `faultline hunt --json`. */
 export interface HuntReport {
   readonly outcome: Outcome;
+  readonly stores?: readonly TestedStore[];
   readonly kinds: readonly { readonly cause: TrialProblem }[];
   readonly groups: readonly {
     readonly cause: string;

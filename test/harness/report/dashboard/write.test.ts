@@ -174,7 +174,7 @@ test("the head, the grid, the charts and the list show labels, and the grid ends
     label: `rc${i}`,
   }));
   const [head = "", grid = "", , list = ""] = indexOf(history).split(/<h2 id=/);
-  assert.match(head, /label rc13 · .* UTC<.*\[rc9\] and .*\[rc10\].*faultline bisect/s);
+  assert.match(head, /label rc13 · <time>.* UTC<.*\[rc9\] and .*\[rc10\].*faultline bisect/s);
   assert.deepEqual(
     grid.match(/(?<=<span>)rc\d+/g),
     history.map(({ label }) => label),
