@@ -8,6 +8,8 @@ import type { KeySpace } from "../model/plan.ts";
 
 const encoder = new TextEncoder();
 const DIGIT_ZERO = 48;
+/** A dot sorts before every digit, so no range, list or delete of the operation mix reaches the keys of leases. */
+const LEASE_FOLDER = ".lease/";
 
 /** Each key is the prefix followed by its index, zero-padded to the width of the last index. */
 export class Keys {
@@ -56,6 +58,18 @@ export class Keys {
     for (let at = 0; at < start; at++) if (bytes[at] !== prefix[at]) return -1;
     const index = decimal(bytes, start, bytes.length);
     return index < this.count ? index : -1;
+  }
+
+  /** A key for the workload `leases`. It has the prefix, so that the watchers of all keys receive its events. */
+  leaseKey(slot: number): string {
+    return `${this.prefix}${LEASE_FOLDER}${slot}`;
+  }
+
+  /** The text of a result of `leaseKey`, or null for any other key. */
+  asLeaseKey(bytes: Uint8Array): string | null {
+    const slot = decimal(bytes, this.prefixBytes.length + LEASE_FOLDER.length, bytes.length);
+    const text = this.leaseKey(slot);
+    return slot >= 0 && Buffer.from(text).equals(bytes) ? text : null;
   }
 
   /** The `range_end` that selects all keys with the prefix. */

@@ -27,7 +27,7 @@ import type { Keys } from "./keys.ts";
 import type { Connection } from "./link.ts";
 import { Ranges } from "./ranges.ts";
 import { UnexpectedFields } from "./unexpected.ts";
-import { foreignText, leaseName, type Values } from "./values.ts";
+import { foreignText, leaseName, otherValueText, type Values } from "./values.ts";
 
 /**
  * Requests are encoded before they are handed over, because a put's value lives in a buffer that the next put reuses.
@@ -391,19 +391,24 @@ export class KvWorkload {
   /** Notes a change of a key that a response showed. */
   changed(key: number, revision: number, isDeletion: boolean): void {
     if (this.#ranges.changed(key, revision, isDeletion)) this.#onChange(key, revision, isDeletion);
-    if (revision > this.#newestChange) this.#newestChange = revision;
+    this.changedUnderPrefix(revision);
     if (key >= this.#keys.count >> 1 && revision > this.#newestInHalf) this.#newestInHalf = revision;
+  }
+
+  /** Notes a change of any key under the prefix, which the watchers of all keys must deliver. */
+  changedUnderPrefix(revision: number): void {
+    if (revision > this.#newestChange) this.#newestChange = revision;
   }
 
   /** The recorder's code for a value: the id of the put that wrote it, or a code for foreign data. */
   valueCode(value: Uint8Array): number {
     const id = this.#values.read(value);
-    return id >= 0 ? id : this.#recorder.foreign(foreignText(value));
+    return id >= 0 ? id : this.#recorder.foreign(otherValueText(value));
   }
 
   /** The recorder's code for a key: its index, or a code for foreign data. */
   keyCode(key: Uint8Array): number {
     const index = this.#keys.indexOf(key);
-    return index >= 0 ? index : this.#recorder.foreign(foreignText(key));
+    return index >= 0 ? index : this.#recorder.foreign(this.#keys.asLeaseKey(key) ?? foreignText(key));
   }
 }

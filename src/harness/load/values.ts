@@ -10,6 +10,10 @@ const HEAD_MAX_BYTES = 10;
 const ID_MAX = 0x7fffffff;
 const decoder = new TextDecoder();
 
+/** The value of every key of the workload `leases`. Their leases tell the puts apart. */
+export const LEASE_VALUE = "leased";
+const LEASE_VALUE_BYTES = Buffer.from(LEASE_VALUE);
+
 /** The value size for filling a store, unless the members accept only smaller requests. */
 const LARGE_BYTES_MAX = 512 * 1024;
 /** The most large values of a run, which make 256 GiB. Later puts have their usual size. */
@@ -126,6 +130,11 @@ export class Values {
  */
 export function foreignText(bytes: Uint8Array): string {
   return `${decoder.decode(bytes.subarray(0, FOREIGN_SHOWN_BYTES))} (${bytes.length} bytes, not written by this run)`;
+}
+
+/** The text that the history has for a value that the operation mix did not write. */
+export function otherValueText(bytes: Uint8Array): string {
+  return LEASE_VALUE_BYTES.equals(bytes) ? LEASE_VALUE : foreignText(bytes);
 }
 
 /** Formats a lease id as etcdctl does: 16 hex digits. */

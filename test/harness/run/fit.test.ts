@@ -77,6 +77,10 @@ test("a threshold on what was replaced is reported as left out", async () => {
 test("only what a store lacks is taken out of a workload and of the clients", async () => {
   const api = await fitted("api", replicated("txn.nested"));
   assert.deepEqual(api.changes, [{ kind: "setting", name: "api.mix.nested-txn" }]);
+  const keyed = ["leases={ count: 2, ttl: 5s, keepAliveEvery: 1s, attachKeys: true }", "phases.0.mix={ update: 1 }"];
+  const keyless = await fitted("steady", replicated("put.overwrite"), keyed);
+  assert.deepEqual(keyless.loaded.leases, { count: 2, ttlSeconds: 5, keepAliveEveryMs: 1000, via: "any" });
+  assert.match(changesText(keyless.changes), /leases\.attachKeys/);
   const failover = await fitted("failover", replicated("watch.progress-request"));
   assert.match(changesText(failover.changes), /the workload kubernetes, the setting clients\.progressEvery/);
 });

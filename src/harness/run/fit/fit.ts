@@ -281,6 +281,7 @@ class Fitter {
       return;
     }
     for (const [key, value] of Object.entries(narrowing)) {
+      if (value === false) this.#report({ kind: "setting", name: `${name}.${key}` });
       const before = Object.keys((written as Record<string, object>)[key] ?? {});
       for (const lost of before.filter((each) => !Object.hasOwn(value as object, each)))
         this.#report({ kind: "setting", name: `${name}.${key}.${lost}` });

@@ -8,8 +8,10 @@ import { nodeStreams } from "../../../../src/env/node/streams.ts";
 import type { ByteStream, StreamAddress, StreamListener } from "../../../../src/env/streams.ts";
 import { SILENT } from "../../../../src/env/trace.ts";
 import { GrpcServer } from "../../../../src/grpc/server.ts";
+import { GrpcError, StatusCode } from "../../../../src/grpc/status.ts";
 import { earlyExpiries } from "../../../../src/harness/checks/lease.ts";
 import { Recorder } from "../../../../src/harness/history/recorder.ts";
+import { Keys } from "../../../../src/harness/load/keys.ts";
 import { LoadError } from "../../../../src/harness/load/kind.ts";
 import { type LeasePlan, Leases, type LeasesOptions } from "../../../../src/harness/load/kinds/leases/workload.ts";
 import { leaseName } from "../../../../src/harness/load/values.ts";
@@ -19,8 +21,12 @@ import {
   LeaseKeepAliveResponse,
   LeaseRevokeResponse,
   LeaseTimeToLiveResponse,
+  PutResponse,
+  RangeResponse,
+  ResponseHeader,
 } from "../../../../src/proto/gen/etcdserverpb.ts";
-import { Lease } from "../../../../src/proto/gen/rpc.ts";
+import { KeyValue } from "../../../../src/proto/gen/mvccpb.ts";
+import { KV, Lease } from "../../../../src/proto/gen/rpc.ts";
 import { eventually } from "../../../support/etcd-server.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
@@ -75,6 +81,20 @@ class LeaseServer {
     });
   }
 
+  /** Adds puts and gets of `leaseOf`, in which no key is ever deleted. */
+  serveKeys(leaseOf: Map<string, bigint>): void {
+    const header = ResponseHeader.create({ revision: 2 });
+    this.#grpc.unary(KV.Put, ({ key, lease }) => {
+      if (this.gone.has(lease)) throw new GrpcError(StatusCode.NOT_FOUND, "etcdserver: requested lease not found");
+      leaseOf.set(Buffer.from(key).toString(), lease);
+      return PutResponse.create({ header });
+    });
+    this.#grpc.unary(KV.Range, ({ key }) => {
+      const lease = leaseOf.get(Buffer.from(key).toString());
+      return RangeResponse.create({ header, kvs: lease === undefined ? [] : [KeyValue.create({ key, lease })] });
+    });
+  }
+
   async listen(): Promise<StreamAddress> {
     this.#listener = await nodeStreams.listen({ host: "127.0.0.1", port: 0 }, (stream) => {
       this.#sockets.add(stream);
@@ -99,6 +119,7 @@ class LeaseServer {
 interface Fixture {
   readonly servers: readonly LeaseServer[];
   readonly leases: Leases;
+  readonly recorder: Recorder;
   records(): readonly LeaseRecord[];
   /** Waits until the recorded lease requests satisfy the condition. */
   until(what: (records: readonly LeaseRecord[]) => boolean): Promise<void>;
@@ -120,6 +141,9 @@ async function withLeases(changes: Changes, use: (scene: Fixture) => Promise<voi
   const clock = manualClock ?? nodeClock;
   const gone = new Set<bigint>();
   const servers = Array.from({ length: 3 }, (_, i) => new LeaseServer(grants, FIRST_LEASE - BigInt(1000 * i), gone));
+  const leaseOfKey = new Map<string, bigint>();
+  if (plan?.attachKeys) for (const server of servers) server.serveKeys(leaseOfKey);
+  const originMs = clock.monotonicMs();
   const { writeMs } = changes;
   if (writeMs !== undefined) for (const server of servers) server.onWrite = () => manualClock.advance(writeMs);
   const recorder = new Recorder({ members: [], clients: [], watchers: [], phases: [], keyText: String });
@@ -133,7 +157,10 @@ async function withLeases(changes: Changes, use: (scene: Fixture) => Promise<voi
       deadlineMs,
       network: nodeStreams,
       clock,
-      originMs: clock.monotonicMs(),
+      originMs,
+      nowNs: () => Math.round((clock.monotonicMs() - originMs) * 1e6),
+      keys: new Keys({ prefix: "run/", count: 10 }),
+      kv: { changedUnderPrefix: () => {} },
       prng: new Prng(1),
       recorder,
       signal: new AbortController().signal,
@@ -145,7 +172,7 @@ async function withLeases(changes: Changes, use: (scene: Fixture) => Promise<voi
       const until = async (what: (records: readonly LeaseRecord[]) => boolean): Promise<void> => {
         while (!what(records())) await delay(5);
       };
-      await use({ servers, leases, records, until });
+      await use({ servers, leases, recorder, records, until });
     } finally {
       leases.close();
     }
@@ -308,6 +335,37 @@ test("several leases can be abandoned at a time, and the clean-up revokes them a
     await until((all) => new Set(queried(all).map(({ lease }) => lease)).size === 4);
     assert.equal(await leases.revoke(), 0);
     assert.equal(servers.flatMap(({ revoked }) => revoked).length, 5);
+  });
+});
+
+test("with keys, a lease inherits the key of its predecessor, and all are revoked and read at the end", async () => {
+  const plan = { count: 2, replaceEveryMs: 40, attachKeys: true } as const;
+  await withLeases({ plan }, async ({ leases, recorder, records, until }) => {
+    const of = (wanted: string) => records().flatMap(({ action, lease }) => (action === wanted ? lease : []));
+    await until(() => of("grant").length >= 6);
+    await leases.end();
+    const requests = recorder.lists().calls.map(({ request }) => request);
+    const puts = requests.filter(({ kind }) => kind === "put");
+    assert.deepEqual(puts.map(({ lease }) => lease).sort(), of("grant").sort());
+    assert.deepEqual(of("revoke").sort(), of("grant").sort());
+    assert.equal(requests.length - puts.length, of("revoke").length);
+    assert.deepEqual(new Set(requests.map(({ key }) => key)), new Set(["run/.lease/0", "run/.lease/1"]));
+    assert.equal(recorder.timings.filter(({ subject }) => subject === "revoke").length, of("revoke").length - 2);
+  });
+});
+
+test("a key that outlives its lease's expiry is read again, after a put has proven that the lease is gone", async () => {
+  await withLeases({ plan: { count: 1, abandon: true, attachKeys: true } }, async ({ servers, recorder, until }) => {
+    const calls = () => recorder.lists().calls.filter(({ request }) => request.key === "run/.lease/1");
+    await until(() => calls().length === 1);
+    servers[0]?.gone.add(BigInt(`0x${calls()[0].request.lease}`));
+    await until(() => calls().length >= 4);
+    assert.deepEqual(
+      calls()
+        .slice(0, 4)
+        .map(({ request, outcome }) => `${request.kind} ${outcome.kind}`),
+      ["put ok", "range ok", "put failed", "range ok"],
+    );
   });
 });
 

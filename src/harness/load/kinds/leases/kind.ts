@@ -1,6 +1,8 @@
 /** The workload `leases`: settings, validation and setup. */
 
 import { z } from "zod";
+import type { Capability } from "../../../model/capabilities.ts";
+import { offers } from "../../../model/store-traits.ts";
 import { duration, durationOrZero } from "../../../plan/duration.ts";
 import type { Draw } from "../../../plan/ranges.ts";
 import type { WorkloadKind } from "../../kind.ts";
@@ -14,6 +16,9 @@ const ABANDONED_TTL_MAX_MINUTES = 10;
 const KEEPALIVE_MIN_MS = 10;
 /** A revocation, the queries before and after it, a last keepalive, and the new grant. */
 const RECORDS_PER_REPLACEMENT = 5;
+/** What the recorder counts for the put of a lease's key and for its read. */
+const KEY_CALL_BYTES = 1000;
+const KEY_REQUESTS: readonly Capability[] = ["put.create", "put.overwrite"];
 
 const settings: z.ZodType<LeasePlan> = z
   .strictObject({
@@ -40,8 +45,15 @@ const settings: z.ZodType<LeasePlan> = z
         `TTL of those leases, in whole seconds, up to ${ABANDONED_TTL_MAX_MINUTES}m. If none has expired when the load ends, the run waits for one. Default: the store's minimum.`,
       )
       .optional(),
+    attachKeys: z
+      .boolean()
+      .describe(
+        "Give each lease a key, which must disappear on every member when the lease expires or is revoked. The keys are under `keys.prefix`, but outside the phases' keys. All leases are then revoked after the load. Default: false.",
+      )
+      .optional(),
   })
-  .transform(({ count, ttl, keepAliveEvery, via, replaceEvery, abandon, abandonedTtl }, context): LeasePlan => {
+  .transform((written, context): LeasePlan => {
+    const { count, ttl, keepAliveEvery, via, replaceEvery, abandon, abandonedTtl, attachKeys } = written;
     if (ttl < 1000 || ttl % 1000 !== 0)
       context.addIssue({ code: "custom", path: ["ttl"], message: "must be whole seconds, at least 1s" });
     if (keepAliveEvery >= ttl || keepAliveEvery < KEEPALIVE_MIN_MS)
@@ -61,6 +73,7 @@ const settings: z.ZodType<LeasePlan> = z
       ...replaced,
       ...(abandon === undefined ? {} : { abandon }),
       ...(abandonedTtl === undefined ? {} : { abandonedTtlSeconds: abandonedTtl / 1000 }),
+      ...(attachKeys === true && { attachKeys }),
     };
   });
 
@@ -70,15 +83,24 @@ function whyNotAbandonedTtl(ttlMs: number, abandon: LeasePlan["abandon"]): strin
   return isValid ? null : `must be whole seconds, from 1s to ${ABANDONED_TTL_MAX_MINUTES}m`;
 }
 
-function drawSettings(draw: Draw): object {
+function drawSettings(draw: Draw, needsKeys = false): object {
+  const count = draw.integer(2, 50);
+  // About four plans in five have keys. The count decides, because another random choice would shift all later ones.
+  const attachKeys = (needsKeys || count % 4 !== 0) && offers(draw.plan.target, KEY_REQUESTS);
   return {
-    count: draw.integer(2, 50),
+    count,
     ttl: draw.leaseTtl(),
     keepAliveEvery: draw.duration(100, 500),
     via: draw.pick(["any", "followers", "every", "every"]),
     abandon: draw.chance(0.5) && draw.count(1, 1, ABANDONED_MAX),
     ...draw.sometimes({ replaceEvery: draw.duration(200, 3000) }, 0.25),
+    ...(attachKeys && { attachKeys }),
   };
+}
+
+/** The most leases that are granted in a second after the first ones. An abandoned lease lasts for at least that. */
+function grantsPerSecond({ count, replaceEveryMs = Number.POSITIVE_INFINITY, abandon = true }: LeasePlan): number {
+  return (count * 1000) / replaceEveryMs + Number(abandon);
 }
 
 /**
@@ -91,28 +113,32 @@ export const LEASES: WorkloadKind<LeasePlan> = {
   settings,
   ranges: {
     weight: 2.5,
-    settings: drawSettings,
+    settings: (draw) => drawSettings(draw),
     activities: [
       {
         name: "lease expiry",
-        settings: (draw) => ({ ...drawSettings(draw), abandon: draw.integer(10, ABANDONED_MAX) }),
+        settings: (draw) => ({ ...drawSettings(draw, true), abandon: draw.integer(10, ABANDONED_MAX) }),
         isIn: ({ abandon }) => abandon !== false,
         changesData: true,
       },
     ],
   },
   requires: ["etcd-api", "lease.grant", "lease.attach", "lease.keep-alive", "lease.time-to-live", "lease.revoke"],
+  requiresWith: ({ attachKeys }) => (attachKeys ? KEY_REQUESTS : []),
+  narrowedTo: () => ({ attachKeys: false }),
   recordsAllWrites: true,
   isScheduled: true,
-  recordsPerSecond({ count, keepAliveEveryMs, via, replaceEveryMs = Number.POSITIVE_INFINITY }, { members }) {
+  recordsPerSecond(plan, { members }) {
+    const { count, keepAliveEveryMs, via, replaceEveryMs = Number.POSITIVE_INFINITY, attachKeys } = plan;
     const keepalives = (count * (via === "every" ? members : 1) * 1000) / keepAliveEveryMs;
     const replacements = (count * 1000) / replaceEveryMs;
-    return { leaseRecords: keepalives + replacements * RECORDS_PER_REPLACEMENT };
+    const leaseRecords = keepalives + replacements * RECORDS_PER_REPLACEMENT;
+    return { leaseRecords, ...(attachKeys && { callBytes: grantsPerSecond(plan) * KEY_CALL_BYTES }) };
   },
-  // Each lease has a key, which is put and deleted. The abandoned lease is replaced less than once a second.
-  mostWrites: ({ count, replaceEveryMs = Number.POSITIVE_INFINITY }, seconds) =>
-    2 * (count + seconds + (count * seconds * 1000) / replaceEveryMs),
+  // The key of each lease is put and deleted.
+  mostWrites: (plan, seconds) => (plan.attachKeys ? 2 * (plan.count + grantsPerSecond(plan) * seconds) : 0),
   mostLeases: ({ count, abandon = true }) => count + Number(abandon),
+  exercises: ({ attachKeys }) => (attachKeys ? ["linearizable"] : []),
   validate: ({ via }, { members }) =>
     via === "followers" && members === 1
       ? [{ path: ["leases", "via"], message: "a single member has no followers" }]

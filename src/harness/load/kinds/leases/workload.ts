@@ -27,6 +27,7 @@ import { Link } from "../../link.ts";
 import { outcomeOf, reasonOf } from "../../outcomes.ts";
 import { Pauses } from "../../pause.ts";
 import { leaseName } from "../../values.ts";
+import { LeaseKeys, type LeaseKeysContext } from "./keys.ts";
 
 /** Leases are spread over several streams, so that a stuck keepalive blocks only one stream's share. */
 const STREAMS_PER_MEMBER = 8;
@@ -63,9 +64,11 @@ export interface LeasePlan {
   readonly abandon?: boolean | number;
   /** Their TTL. Default: the store's minimum. */
   readonly abandonedTtlSeconds?: number;
+  /** Set if each lease gets a key. */
+  readonly attachKeys?: true;
 }
 
-export interface LeasesOptions {
+export interface LeasesOptions extends Pick<LeaseKeysContext, "keys" | "kv" | "nowNs"> {
   readonly plan: LeasePlan;
   readonly members: readonly LoadMember[];
   /** The leader at the start of the load, or null if none is known. */
@@ -99,6 +102,9 @@ interface Result {
   readonly ttlSeconds: number;
 }
 
+/** When a lease is revoked. The history lacks the requests of the `clean-up`, and the metrics have only the `load`. */
+type Occasion = "load" | "end" | "clean-up";
+
 type OnResult = (error: GrpcError | null, lease: bigint, ttlSeconds: number) => void;
 
 /** Grants the leases, keeps them alive until `end`, and then queries each one's remaining TTL. */
@@ -114,6 +120,10 @@ export class Leases {
   readonly #renewed = new Set<bigint>();
   /** The held and replaced leases that may still exist. */
   readonly #unrevoked = new Set<bigint>();
+  /** Null unless the plan attaches keys. */
+  readonly #keys: LeaseKeys | null;
+  /** The slot of each lease that is held or may still exist. The abandoned leases have the slots from `count` on. */
+  readonly #slots = new Map<bigint, number>();
   #grantCount = 0;
   /** The scheduled keepalives, ordered by due time. All have the same interval, so appending keeps the order. */
   #keeps: Keep[] = [];
@@ -144,7 +154,8 @@ export class Leases {
       leases.#replaceNs = leases.#nowNs();
       leases.#abandoning = leases.#abandonLeases(Number(options.plan.abandon ?? true));
     } catch (error) {
-      await leases.revoke();
+      leases.#stopKeeping();
+      await leases.#revokeAll("clean-up");
       leases.close();
       throw error;
     }
@@ -182,12 +193,14 @@ export class Leases {
           }),
       ),
     );
+    this.#keys = plan.attachKeys ? new LeaseKeys(members, options) : null;
     this.#timer = clock.after(TICK_MS, this.#tick);
   }
 
   /**
    * Stops the keepalives and queries each lease's remaining TTL once, through the members in turn. If an abandoned
    * lease's expiry is pending and none has expired yet, it first waits for that, so that a short run shows it too.
+   * Leases with keys are then revoked, so that no key expires while the members are compared.
    */
   async end(note: (text: string) => void = () => undefined): Promise<void> {
     const { plan, clock, signal } = this.#options;
@@ -207,6 +220,9 @@ export class Leases {
       await this.#queryTtl(next++ % this.#members.length, lease);
       return true;
     });
+    if (this.#keys === null) return;
+    const areRevoked = async (): Promise<boolean> => (await this.#revokeAll("end")) === 0;
+    await pollUntil(areRevoked, { clock, intervalMs: RETRY_MS, timeoutMs: IDLE_TIMEOUT_MS, signal });
   }
 
   /**
@@ -215,9 +231,15 @@ export class Leases {
    */
   async revoke(): Promise<number> {
     this.#stopKeeping();
+    await Promise.all([...this.#replacing, this.#abandoning]);
+    // The watchers are still open, so a key may only expire now. `end` has revoked all the leases that it could.
+    return this.#keys === null ? await this.#revokeAll("clean-up") : this.#unrevoked.size + this.#abandoned.size;
+  }
+
+  /** Resolves with the number of leases that are left. */
+  async #revokeAll(occasion: Occasion): Promise<number> {
     const { clock } = this.#options;
     const deadline = this.#idleDeadline();
-    await Promise.all([...this.#replacing, this.#abandoning]);
     const left = [...this.#unrevoked, ...this.#abandoned];
     const total = left.length;
     let revoked = 0;
@@ -225,7 +247,8 @@ export class Leases {
       while (!deadline.isExpired(clock.monotonicMs())) {
         const lease = left.pop();
         if (lease === undefined) return;
-        if (await this.#revokeOne(lease, deadline.untilMs)) deadline.observe(++revoked, clock.monotonicMs());
+        const isGone = await this.#revokeOne(lease, deadline.untilMs, left.length, occasion);
+        if (isGone) deadline.observe(++revoked, clock.monotonicMs());
       }
     };
     await Promise.all(Array.from({ length: LANES }, lane));
@@ -237,6 +260,7 @@ export class Leases {
     this.#closed = true;
     this.#stopKeeping();
     for (const link of this.#links) link.close();
+    this.#keys?.close();
   }
 
   #nowNs = (): number => Math.round((this.#options.clock.monotonicMs() - this.#options.originMs) * 1e6);
@@ -293,16 +317,17 @@ export class Leases {
   /** Keeps `count` leases waiting to expire. They are staggered, so that one is alive whenever the leader fails. */
   async #abandonLeases(count: number): Promise<void> {
     const pauses = new Pauses(this.#options.clock, this.#stopped.signal);
-    const { abandonedTtlSeconds: ttl = ABANDONED_TTL_SECONDS } = this.#options.plan;
+    const { abandonedTtlSeconds: ttl = ABANDONED_TTL_SECONDS, count: firstSlot } = this.#options.plan;
     const lanes = Array.from({ length: count }, async (_, lane) => {
       if (lane > 0) await pauses.wait((ttl * 1000 * lane) / count);
-      for (let turn = lane; !pauses.over; turn++) await this.#abandonLease(turn % this.#members.length, pauses);
+      for (let turn = lane; !pauses.over; turn++)
+        await this.#abandonLease(firstSlot + lane, turn % this.#members.length, pauses);
     });
     await Promise.all(lanes);
   }
 
   /** Grants a lease, never renews it, and queries it from the end of its TTL until it is gone. */
-  async #abandonLease(member: number, pauses: Pauses): Promise<void> {
+  async #abandonLease(slot: number, member: number, pauses: Pauses): Promise<void> {
     const { plan, clock, deadlineMs } = this.#options;
     const ttl = plan.abandonedTtlSeconds ?? ABANDONED_TTL_SECONDS;
     const { error, lease, ttlSeconds } = await this.#requestLease(member, ttl, deadlineMs);
@@ -310,9 +335,11 @@ export class Leases {
     this.#abandoned.add(lease);
     const lifeMs = Math.min(Math.max(ttlSeconds * 1000, ABANDONED_POLL_MS), 2 ** 31 - 1);
     const dueMs = clock.monotonicMs() + lifeMs;
+    if (plan.abandonedTtlSeconds !== undefined) this.#isExpiryPending = true;
+    this.#slots.set(lease, slot);
+    await this.#keys?.attach(lease, slot, member);
     if (plan.abandonedTtlSeconds !== undefined) {
-      this.#isExpiryPending = true;
-      await pauses.wait(Math.max(0, lifeMs - EARLY_QUERY_MS));
+      await pauses.wait(Math.max(0, dueMs - EARLY_QUERY_MS - clock.monotonicMs()));
       if (!pauses.over) await this.#queryTtl(member, lease);
     }
     await pauses.wait(Math.max(0, dueMs - clock.monotonicMs()));
@@ -320,9 +347,9 @@ export class Leases {
       const left = await this.#queryTtl(turn % this.#members.length, lease);
       this.#isExpiryPending = left !== null && left >= 0;
       if (left === -1) {
-        this.#abandoned.delete(lease);
+        this.#forget(lease);
         this.#hasSeenExpiry = true;
-        return;
+        return await this.#keys?.expired(lease, slot, turn + 1);
       }
       await pauses.wait(ABANDONED_POLL_MS);
     }
@@ -334,18 +361,18 @@ export class Leases {
    */
   async #replace(lease: bigint, member: number): Promise<void> {
     const { clock, deadlineMs } = this.#options;
+    const slot = this.#slotOf(lease);
     this.#renewed.delete(lease);
     const isIdle = (): boolean => !this.#streams.flat().some((stream) => stream.isInFlight(lease));
     await pollUntil(isIdle, { clock, intervalMs: TICK_MS });
     await this.#queryTtl(member, lease);
-    if (await this.#revokeOne(lease, clock.monotonicMs() + deadlineMs, member)) {
-      this.#unrevoked.delete(lease);
+    if (await this.#revokeOne(lease, clock.monotonicMs() + deadlineMs, member, "load")) {
       this.#streams[member]?.[0]?.keep(lease);
       await this.#queryTtl((member + 1) % this.#members.length, lease);
     }
     let attempts = 0;
     const isGrantedOrStopped = async (): Promise<boolean> =>
-      this.#timer === null || (await this.#grant(member, deadlineMs, attempts++ > 0)) === null;
+      this.#timer === null || (await this.#grant(slot, member, deadlineMs, attempts++ > 0)) === null;
     await pollUntil(isGrantedOrStopped, { clock, intervalMs: RETRY_MS });
   }
 
@@ -358,7 +385,7 @@ export class Leases {
       if (next >= plan.count) return false;
       const index = next++;
       for (;;) {
-        const failure = await this.#grant(index % this.#members.length, IDLE_TIMEOUT_MS);
+        const failure = await this.#grant(index, index % this.#members.length, IDLE_TIMEOUT_MS);
         if (failure === null) {
           deadline.observe(this.#grantCount, clock.monotonicMs());
           return true;
@@ -378,11 +405,14 @@ export class Leases {
       );
   }
 
-  /** Grants a lease and schedules its keepalives. Returns null on success, otherwise the error. */
-  async #grant(member: number, timeoutMs: number, isRetry = false): Promise<GrpcError | "not connected" | null> {
+  /** Grants a lease, schedules its keepalives and attaches its key. Returns the grant's error, or null. */
+  async #grant(slot: number, member: number, timeoutMs: number, isRetry = false): Promise<Result["error"]> {
     const { error, lease } = await this.#requestLease(member, this.#options.plan.ttlSeconds, timeoutMs, isRetry);
-    if (error === null) this.#keep(lease);
-    return error;
+    if (error !== null) return error;
+    this.#slots.set(lease, slot);
+    this.#keep(lease);
+    await this.#keys?.attach(lease, slot, member);
+    return null;
   }
 
   async #requestLease(member: number, ttl: number, timeoutMs: number, isRetry = false): Promise<Result> {
@@ -438,16 +468,14 @@ export class Leases {
     return result.error === null ? result.ttlSeconds : null;
   }
 
-  /**
-   * Revokes a lease, trying each member once. Returns whether the lease is gone. With `first`, the member to start
-   * with, the requests are part of the load and recorded; the clean-up's come after the history has ended.
-   */
-  async #revokeOne(lease: bigint, untilMs: number, first?: number): Promise<boolean> {
+  /** Revokes a lease, trying each member once, from `first` on. Returns whether the lease is gone. */
+  async #revokeOne(lease: bigint, untilMs: number, first: number, occasion: Occasion): Promise<boolean> {
+    const slot = this.#slotOf(lease);
     const { recorder, clock, deadlineMs } = this.#options;
     const request = LeaseRevokeRequest.create({ id: lease });
     for (let turn = 0; turn < this.#members.length; turn++) {
-      const [member, startNs] = [((first ?? 0) + turn) % this.#members.length, this.#nowNs()];
-      const record = first === undefined ? () => {} : recorder.reserve(startNs);
+      const [member, startNs] = [(first + turn) % this.#members.length, this.#nowNs()];
+      const record = occasion === "clean-up" ? () => {} : recorder.reserve(startNs);
       let revision = 0;
       const result = await this.#call(
         member,
@@ -463,10 +491,23 @@ export class Leases {
       const outcome = error === null ? ({ kind: "ok", ttlSeconds: 0, revision } as const) : outcomeFrom(result);
       const ended = { member: this.#nameOf(member), startNs, endNs: this.#nowNs(), outcome };
       record({ type: "lease", lease: leaseName(lease), action: "revoke", ...ended });
-      if (first !== undefined) recorder.timing({ subject: "revoke", ...ended });
-      if (error === null || (error !== "not connected" && isLeaseNotFound(error.message))) return true;
+      if (occasion === "load") recorder.timing({ subject: "revoke", ...ended });
+      if (error === "not connected" || (error !== null && !isLeaseNotFound(error.message))) continue;
+      this.#forget(lease);
+      await this.#keys?.revoked(slot, revision, member + 1);
+      return true;
     }
     return false;
+  }
+
+  #forget(lease: bigint): void {
+    for (const known of [this.#unrevoked, this.#abandoned, this.#slots]) known.delete(lease);
+  }
+
+  #slotOf(lease: bigint): number {
+    const slot = this.#slots.get(lease);
+    assert(slot !== undefined, "a lease has its slot until it is known to be gone");
+    return slot;
   }
 
   #nameOf(member: number): string {

@@ -194,6 +194,12 @@ test("the triggers of a release's known bugs are drawn, but less often", () => {
   assert.ok(![...rarely, ...often].some((plan) => hasFault(plan, "corrupt")));
 });
 
+test("most plans with leases give them keys", () => {
+  const leases = plansFor("ts", 100).flatMap((plan) => settingsOf(plan, LEASES) ?? []);
+  const withKeys = leases.filter(({ attachKeys }) => attachKeys).length;
+  assert.ok(withKeys > leases.length / 2 && withKeys < leases.length, `${withKeys} of ${leases.length}`);
+});
+
 test("a base plan keeps its cluster, workloads and duration", () => {
   const text = `{ name: mine, members: 2, flags: { snapshot-count: 77 }, clients: { deadline: 7s }, locks: { clients: 9 },
     phases: [{ name: p, open: { ratePerSecond: 9 }, duration: 20s, mix: { put: 1 } }], faults: [{ name: own, stop: { member: n1 }, phase: p }] }`;
