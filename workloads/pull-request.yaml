@@ -24,7 +24,7 @@ plans:
     # In containers, faultline cannot see when a defragmentation has begun.
     optionalSettings: [faults.1.defragment.interrupt]
     set:
-      leases: { count: 8, ttl: 30s, keepAliveEvery: 1s, replaceEvery: 3s }
+      leases: { count: 8, ttl: 30s, keepAliveEvery: 1s, replaceEvery: 3s, attachKeys: true }
       # Each compaction then takes Go etcd several seconds, so a restarted member is still compacting at its snapshot.
       compactions: { every: 300ms }
       flags.compaction-batch-limit: 1
@@ -39,7 +39,11 @@ plans:
       faults.0.at: 8s
       faults.1.at: 20s
       faults.2.at: 32s
-      leases: { count: 32, ttl: 15s, keepAliveEvery: 2s, via: every, replaceEvery: 5s }
+      # The phase already has its final length, so that `duration` does not scale the times of the next fault.
+      phases.steady.duration: 45s
+      # By then the new leader has overwritten the end of the deposed leader's log, which must now be read back.
+      faults.+: { name: kill-deposed, kill: { member: trigger }, after: partition-leader, at: 1s, duration: 500ms }
+      leases: { count: 32, ttl: 15s, keepAliveEvery: 2s, via: every, replaceEvery: 5s, attachKeys: true }
       clients.watchersPerMember: 2
       clients.rewatchEvery: 200ms
       # Among thousands of new watches, one would meet the open bug of `bugs/etcd-prev-kv`.
