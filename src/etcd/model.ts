@@ -277,6 +277,8 @@ export interface Ready {
   readonly mustSync: boolean;
   /** Contiguous entries, which overwrite the log from their first index on. */
   readonly entriesToPersist: readonly Entry[];
+  /** The last conflict since the previous Ready at which a leader's entries truncated the log, or null. */
+  readonly conflict: LogConflict | null;
   /** Messages to send once this Ready and all earlier ones are synced. */
   readonly messagesAfterPersist: readonly AfterSyncMessage[];
   readonly entriesToApply: readonly Entry[];
@@ -286,6 +288,13 @@ export interface Ready {
   readonly refusedChanges: readonly { readonly id: number; readonly reason: ChangeRefusal }[];
   /** The new role, term and leader, or null if unchanged since the last Ready. */
   readonly leadership: Leadership | null;
+}
+
+/** An index at which a leader's entry has another term than the member's own. */
+export interface LogConflict {
+  readonly index: LogIndex;
+  readonly existingTerm: Term;
+  readonly conflictingTerm: Term;
 }
 
 /** One member as the cluster knows it; `name` and `clientUrls` are empty until it has published itself. */

@@ -22,6 +22,7 @@ import { checkMessage } from "./message-validation.ts";
 import { CORRECT_MEMBER } from "./mutation-points.ts";
 import type { MemberOptions } from "./options.ts";
 import { Peers } from "./peers.ts";
+import { conflictLine, startLine } from "./raft-lines.ts";
 import { ReadHedge } from "./read-hedge.ts";
 import { Snapshots } from "./snapshots.ts";
 import { WalSync } from "./wal-sync.ts";
@@ -91,6 +92,7 @@ export class Loop {
     this.#hedge = new ReadHedge(options.clock, (messages) => this.#send(messages));
     this.#walSync = new WalSync(storage, (number, error) => this.#persisted(number, error));
     this.#core = makeCore(options, this.applyLoop);
+    options.trace.info(startLine(options, this.#core, this.applyLoop.resumesAt));
     this.#snapshots = new Snapshots({
       ...options,
       retryMs: electionMs,
@@ -198,6 +200,7 @@ export class Loop {
 
   /** Carries out a Ready, in the order of its fields. */
   #handleReady(ready: Ready, received: SnapshotRecord | null, isTick: boolean): void {
+    if (ready.conflict !== null) this.#options.trace.info(conflictLine(ready.conflict));
     this.#peers.appended(ready.entriesToPersist);
     for (const { data } of ready.entriesToPersist) this.#bytesSinceCompaction += data.length;
     const { configuration } = this.#core;

@@ -3,7 +3,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import type { LogIndex, Term } from "../../base/ids.ts";
-import type { Configuration, Entry, LogBase } from "../model.ts";
+import type { Configuration, Entry, LogBase, LogConflict } from "../model.ts";
 import { ConfigurationHistory } from "./configuration.ts";
 import type { LogPosition, RaftMutationPoints } from "./mutation-points.ts";
 
@@ -40,6 +40,7 @@ export class RaftLog {
   #persisted: LogIndex;
   #handedOut: LogIndex;
   #applied: LogIndex;
+  #conflict: LogConflict | null = null;
 
   /** The restored entries come from this member's disk, so they count as persisted. */
   constructor({ base, entries, committed, applied }: RestoredLog, mutationPoints: RaftMutationPoints) {
@@ -182,7 +183,7 @@ export class RaftLog {
       assert(entry.index === previous.index + 1 + offset, "entries follow one another", { offset, previous });
       const own = this.termAt(entry.index);
       if (own !== null && !this.#mutationPoints.conflicts(own, entry.term)) continue;
-      if (own !== null) this.#truncate(entry.index);
+      if (own !== null) this.#truncate({ index: entry.index, existingTerm: own, conflictingTerm: entry.term });
       this.append(entry);
     }
     return plus(previous.index, entries.length);
@@ -264,7 +265,16 @@ export class RaftLog {
     this.#check();
   }
 
-  #truncate(from: LogIndex): void {
+  /** Returns the last conflict at which the log was truncated since the previous call, or null. */
+  takeConflict(): LogConflict | null {
+    const conflict = this.#conflict;
+    this.#conflict = null;
+    return conflict;
+  }
+
+  #truncate(conflict: LogConflict): void {
+    const from = conflict.index;
+    this.#conflict = conflict;
     assert(from > this.#committed, "a committed entry is never replaced", { from, committed: this.#committed });
     this.#entries.length = from - this.#base.index - 1;
     this.#history.truncate(from);

@@ -58,6 +58,7 @@ export class ReadyBuilder {
       hardState,
       mustSync,
       entriesToPersist,
+      conflict: log.takeConflict(),
       messagesAfterPersist: outbox.messagesAfterPersist,
       entriesToApply: log.takeEntriesToApply(),
       readStates: outbox.readStates,
