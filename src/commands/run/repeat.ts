@@ -5,6 +5,7 @@ import { markLegend, metricCaveats, repeatTable } from "../../harness/bench/vary
 import type { MetricSummary } from "../../harness/bench/vary/metrics.ts";
 import { EXIT } from "../../harness/model/exit.ts";
 import { formatCount, formatDuration, plural } from "../../harness/model/format.ts";
+import { missedRepairsText } from "../../harness/model/log-repairs.ts";
 import { headlineOf, isFailure } from "../../harness/model/outcome.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { type Limit, seriesCaveats } from "../../harness/report/text/limit.ts";
@@ -25,13 +26,15 @@ export function repeatResult(
   const headline = answerText(times, result);
 
   const rate = rateText(result);
+  const missed =
+    outcome.status === "PASS" ? missedRepairsText(runs.map(({ verdict }) => verdict?.unusedRepairs)) : null;
   const example = runs.find(({ exitCode }) => exitCode !== EXIT.pass && exitCode === outcome.exitCode);
   return {
     name,
     outcome,
     headline,
     // The lines of the runs precede it, and have shown the evidence.
-    proof: [rate],
+    proof: [rate, missed],
     isAboutFaults: true,
     ...(example?.report ? { report: example.report } : {}),
     opens: example?.report ?? runs.findLast(({ report }) => report !== null)?.report ?? undefined,

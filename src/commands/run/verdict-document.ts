@@ -6,6 +6,7 @@ import type { Invocation } from "../../harness/invocation.ts";
 import { commandText } from "../../harness/invocation.ts";
 import { DOUBTS } from "../../harness/model/doubts.ts";
 import { plural } from "../../harness/model/format.ts";
+import { missedRepairsText, repairText } from "../../harness/model/log-repairs.ts";
 import { hasOnlyMissedAfterKill } from "../../harness/model/outside-kills.ts";
 import { traitNotes, traitsOf } from "../../harness/model/store-traits.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
@@ -38,10 +39,11 @@ interface VerdictContext {
 export function verdictDocument(verdict: Verdict, context: VerdictContext): ResultDocument {
   const head = verdictHead(verdict, "--verbose lists all results");
   const bugs = knownBugLines(verdict);
+  const ofPass = [...context.ifPassed, ...metLines(verdict), missedRepairsText([verdict.unusedRepairs])];
   return {
     ...head,
     name: verdict.run,
-    proof: verdict.outcome.status === "PASS" ? [...context.ifPassed, ...metLines(verdict)] : [...head.proof, ...bugs],
+    proof: verdict.outcome.status === "PASS" ? ofPass : [...head.proof, ...bugs],
     next: [...fixSteps(verdict), ...stepsOf(verdict, context), ...appSteps(verdict)],
     caveats: checkCaveats(verdict),
     json: verdict,
@@ -71,10 +73,13 @@ function metLines({ thresholds = [] }: Verdict): readonly string[] {
 
 /** What the checks could not cover. */
 function limitSections(verdict: Verdict): readonly ResultSection[] {
-  const { checks, outcome } = verdict;
-  const idle = checks.flatMap(({ check, notExercised }) =>
+  const { checks, outcome, unusedRepairs = [] } = verdict;
+  const ofChecks = checks.flatMap(({ check, notExercised }) =>
     notExercised ? `${check} (${notExercised.join(", ")})` : [],
   );
+  // The head of a pass has the repairs that follow a fault.
+  const repairs = unusedRepairs.filter(({ followsFault }) => !followsFault || outcome.status !== "PASS");
+  const idle = [...ofChecks, ...repairs.map(repairText)];
   const traits = traitNotes(traitsOf(verdict)).filter((note) => !outcome.notes.some(({ summary }) => summary === note));
   return [
     { verbose: true, blocks: [idle.length === 0 ? null : `Not exercised: ${idle.join("; ")}.`] },

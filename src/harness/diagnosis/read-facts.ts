@@ -37,15 +37,19 @@ async function readLogs(folder: string, events: readonly RunEvent[]): Promise<re
   const members = new Set(events.flatMap((event) => (event.kind === "member-started" ? event.member : [])));
   const entries: LogEntry[] = [];
   for (const member of members) {
-    const file = logOf(folder, member);
-    if (file === null) continue;
     const parse = logParser(member, startedAtMs);
-    for await (const line of createInterface({ input: createReadStream(file) })) {
+    for await (const line of logLines(folder, member)) {
       const entry = parse(line);
       if (entry !== null && entries.length < FACTS_MAX) entries.push(entry);
     }
   }
   return entries.sort((a, b) => a.atNs - b.atNs);
+}
+
+/** The lines of a member's log; none if the run has no such log. */
+export function logLines(folder: string, member: string): AsyncIterable<string> | readonly string[] {
+  const file = logOf(folder, member);
+  return file === null ? [] : createInterface({ input: createReadStream(file) });
 }
 
 /** A trial ends at a crash, so the stack trace is at the end of the member's log. */

@@ -93,13 +93,17 @@ export function logTimes(startedAtMs: number): (line: string) => number | null {
   };
 }
 
+export function showsActivity(line: string, activity: Activity): boolean {
+  return MESSAGES[activity].test(line);
+}
+
 /** Returns a parser for the lines of one member's log, in their order, which gives null for a line of no interest. */
 export function logParser(member: string, startedAtMs: number): (line: string) => LogEntry | null {
   const timeOf = logTimes(startedAtMs);
   return (line) => {
     const atNs = timeOf(line);
     if (atNs === null) return null;
-    const activity = ACTIVITIES.find((name) => MESSAGES[name].test(line));
+    const activity = ACTIVITIES.find((name) => showsActivity(line, name));
     if (activity === undefined) return null;
     const revision = MESSAGES[activity].exec(line)?.[1];
     return { activity, member, atNs, ...(revision !== undefined && { revision: Number(revision) }) };

@@ -547,7 +547,7 @@ interface ApiSettings {
   readonly mix?: Readonly<Record<string, number>>;
 }
 
-function apiOf({ plan }: RunFacts): ApiSettings {
+export function apiOf({ plan }: Pick<RunFacts, "plan">): ApiSettings {
   return plan["api"] ?? {};
 }
 

@@ -3,6 +3,7 @@
 import type { Divergence } from "./divergence.ts";
 import type { Doubt, DoubtCause } from "./doubts.ts";
 import type { KnownBug } from "./known-bug.ts";
+import type { UnusedRepair } from "./log-repairs.ts";
 import type { OperationClass } from "./operations.ts";
 import type { Evidence, Outcome, Status, WaiverName } from "./outcome.ts";
 import type { CheckName } from "./plan.ts";
@@ -223,6 +224,8 @@ export interface Verdict extends HasTraits {
   readonly divergence?: Divergence;
   /** The bugs of Go etcd that the failures match. They waive nothing. Absent if there are none, and up to 0.3.0. */
   readonly knownBugs?: readonly KnownBug[];
+  /** The repairs that the logs rule out. They change no verdict. Absent if there are none, and up to 0.10.0. */
+  readonly unusedRepairs?: readonly UnusedRepair[];
   /** Results of the plan's thresholds, in plan order; absent if it has none. */
   readonly thresholds?: readonly ThresholdResult[];
   readonly checks: readonly CheckResult[];

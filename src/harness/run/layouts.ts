@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { OnProgress } from "../checks/progress.ts";
 import { withKnownBugs } from "../diagnosis/known-bugs.ts";
+import { withUnusedRepairs } from "../diagnosis/unused-repairs.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { BUILT_IN, type Registry } from "../registry.ts";
 import { isInEpochs } from "../stored/epochs/files.ts";
@@ -23,9 +24,9 @@ export function startRecording(options: RecordingOptions): Recording {
 /** See `HistoryLayout.check`. */
 export async function checkRunFolder(folder: string, registry: Registry, onProgress?: OnProgress): Promise<Verdict> {
   const checked = await layoutOf(folder).check(folder, registry, onProgress);
-  const verdict = await withKnownBugs(folder, checked);
+  const verdict = await withUnusedRepairs(folder, await withKnownBugs(folder, checked));
   try {
-    if (verdict.knownBugs !== undefined) writeVerdict(folder, verdict);
+    if (verdict !== checked) writeVerdict(folder, verdict);
   } catch (error) {
     throw toWriteError(error, folder, verdict);
   }

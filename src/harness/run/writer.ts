@@ -3,6 +3,7 @@
 import { join } from "node:path";
 import { assert } from "../../base/assert.ts";
 import { withKnownBugs } from "../diagnosis/known-bugs.ts";
+import { withUnusedRepairs } from "../diagnosis/unused-repairs.ts";
 import type { Invocation } from "../invocation.ts";
 import type { RunEvent } from "../model/events.ts";
 import { EXIT } from "../model/exit.ts";
@@ -110,9 +111,10 @@ export class RunWriter {
       this.#appendEvent = null;
       markFinished(folder);
       // The diagnosis needs the members' logs, which `logOf` hides until the run is finished.
-      verdict = await withKnownBugs(folder, verdict);
-      if (verdict.knownBugs !== undefined) {
-        this.noteSecretsIn(verdict.knownBugs);
+      const checked = verdict;
+      verdict = await withUnusedRepairs(folder, await withKnownBugs(folder, checked));
+      if (verdict !== checked) {
+        this.noteSecretsIn([verdict.knownBugs, verdict.unusedRepairs]);
         writeVerdict(folder, verdict);
       }
       const leases = await readLeaseEvidence(folder, records);

@@ -2,6 +2,7 @@
 
 import { STORE_CHECKS } from "../../checks/catalogue.ts";
 import { formatCount, formatDuration } from "../../model/format.ts";
+import { repairText } from "../../model/log-repairs.ts";
 import { sourceName } from "../../model/outcome.ts";
 import { traitNotes, traitsOf } from "../../model/store-traits.ts";
 import type { CheckResult, Verdict } from "../../model/verdict.ts";
@@ -13,7 +14,8 @@ import { checkLabel, type Incident } from "./incidents/incidents.ts";
 import { badge } from "./sections.ts";
 
 export function checksSection(verdict: Verdict, incidents: readonly Incident[]): Html {
-  const { checks } = verdict;
+  const { checks, unusedRepairs = [] } = verdict;
+  const repairs = html`<p class="after"><b class="caveat">Not exercised:</b> ${unusedRepairs.map(repairText).join(", ")}</p>`;
   const declared = traitNotes(traitsOf(verdict)).map(
     (note) => html`<p class="after"><b class="caveat">${note}</b></p>`,
   );
@@ -28,7 +30,7 @@ export function checksSection(verdict: Verdict, incidents: readonly Incident[]):
     { title: "check", kind: "name" },
     { title: "result", kind: "text" },
   ] as const;
-  return html`${rows.length === 0 ? null : dataTable(columns, rows)}${declared}
+  return html`${rows.length === 0 ? null : dataTable(columns, rows)}${unusedRepairs.length === 0 ? null : repairs}${declared}
 ${unused.length === 0 ? null : html`<p class="soft after">Not used in this run: ${unused}.</p>`}`;
 }
 

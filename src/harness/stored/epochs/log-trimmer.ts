@@ -6,7 +6,7 @@ import { RUN_FILES } from "../run-files.ts";
 
 const MEBIBYTE = 2 ** 20;
 const CHUNK_BYTES = MEBIBYTE;
-const GAP_LINE = "faultline: lines were deleted here to limit the size of this log\n";
+export const GAP_LINE = "faultline: lines were deleted here to limit the size of this log";
 
 interface KeptParts {
   readonly headBytes: number;
@@ -80,7 +80,7 @@ function cutMiddle(path: string, { headBytes, tailBytes }: KeptParts): LogCut {
   try {
     let from = lineStartFrom(fstatSync(log).size - tailBytes);
     let to = lineStartFrom(headBytes);
-    to += writeSync(log, GAP_LINE, to);
+    to += writeSync(log, `${GAP_LINE}\n`, to);
     const cut = { name: basename(path), fromByte: from, toByte: to };
     for (let bytes = readAt(from); bytes.length > 0; bytes = readAt(from)) {
       const written = writeSync(log, bytes, 0, bytes.length, to);

@@ -5,6 +5,7 @@ import { MEMBER_EVENT_KINDS } from "../../model/divergence.ts";
 import { DOUBT_CAUSES } from "../../model/doubts.ts";
 import type { StoredEpochResult } from "../../model/epochs.ts";
 import { STRENGTHS } from "../../model/known-bug.ts";
+import { LOG_REPAIRS } from "../../model/log-repairs.ts";
 import { SERIALIZABLE_CLASSES } from "../../model/operations.ts";
 import { SIDES } from "../../model/sides.ts";
 import { DEVIATIONS } from "../../model/store-traits.ts";
@@ -122,6 +123,8 @@ const knownBug = z.object({
   symptoms: z.array(FAILURE),
 });
 
+const unusedRepair = z.object({ repair: z.enum(LOG_REPAIRS), followsFault: z.boolean(), set: texts.optional() });
+
 const staleness = {
   side: z.enum(SIDES).optional(),
   member: text,
@@ -187,6 +190,7 @@ export const VERDICT: Format<StoredVerdict> = format(
     crashReasons: texts.optional(),
     divergence: divergence.optional(),
     knownBugs: z.array(knownBug).optional(),
+    unusedRepairs: z.array(unusedRepair).optional(),
     thresholds: z.array(threshold).optional(),
     checks: z.array(check),
     silentPhases: silentPhases.optional(),
