@@ -11,6 +11,16 @@ export interface Clock {
    * caller must cancel a timer it no longer needs.
    */
   after(delayMs: number, action: () => void): Timer;
+  /** The event loop that the timers belong to. Default: Node's. */
+  readonly turns?: Turns;
+}
+
+/** Schedules steps by turns of the event loop instead of by time. */
+export interface Turns {
+  /** Calls `step(argument)` after the current callback, before any I/O or timer. The argument saves a closure. */
+  atEnd<Argument>(step: (argument: Argument) => void, argument: Argument): void;
+  /** Calls `step` after pending I/O. */
+  next(step: () => void): void;
 }
 
 export interface Timer {

@@ -19,6 +19,7 @@ import { Http2Connection } from "./http2.ts";
 import type { Http2Owner } from "./http2-owner.ts";
 import type { MessageLimits } from "./messages.ts";
 import { MESSAGE_PREFIX_BYTES } from "./output.ts";
+import { STREAM_WINDOW_BYTES } from "./receive-windows.ts";
 import { RequestBlocks } from "./request-blocks.ts";
 import { completeUnary, type ResponseSink, Responses } from "./responses.ts";
 import { codeOfReset, GrpcError, StatusCode, StreamResetError } from "./status.ts";
@@ -37,7 +38,7 @@ export interface ConnectionOptions {
   /** Maximum number of calls waiting for the connection or for a free stream. Further calls fail. Default: 10,000. */
   readonly maxWaitingCalls?: number;
   /** Unsent bytes above which a stream's `send` returns false. Default: 1 MiB. */
-  readonly streamQueueBytes?: number;
+  readonly streamQueueBytes?: number | undefined;
   /** How long the socket stays open after `close`, until the server closes its side. Default: the stream's own. */
   readonly lingerMs?: number | undefined;
 }
@@ -74,6 +75,7 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
       maxConcurrentStreams: 0,
       lingerMs: options.lingerMs,
       streamQueueBytes: options.streamQueueBytes ?? 1024 * 1024,
+      streamWindowBytes: STREAM_WINDOW_BYTES,
     });
     const http2 = this.#http2;
     this.#blocks = new RequestBlocks(http2.encoder, options.scheme ?? "http", options.authority ?? stream.remote);

@@ -2,6 +2,7 @@
 import { Queue } from "../base/queue.ts";
 import type { Clock } from "../env/clock.ts";
 import type { ServerRpc } from "./server-call.ts";
+import { turnsOf } from "./turns.ts";
 
 /** Time that deferred responses may use per event-loop turn. The last response of a slice may overrun it. */
 const SLICE_MS = 10;
@@ -136,7 +137,7 @@ export class ResponseBudget {
   #scheduleSlice(): void {
     if (this.#scheduled) return;
     this.#scheduled = true;
-    setImmediate(() => this.#slice());
+    turnsOf(this.#clock).next(() => this.#slice());
   }
 
   #slice(): void {

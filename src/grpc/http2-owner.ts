@@ -10,6 +10,8 @@ export interface Http2Options {
   readonly maxConcurrentStreams: number;
   /** Queued bytes per stream above which `send` returns false. */
   readonly streamQueueBytes: number;
+  /** The bytes that the peer may send on a stream before it needs more credit. */
+  readonly streamWindowBytes: number;
   /** Minimum interval between the peer's PINGs. Default: only the general control-frame rate limit applies. */
   readonly minPingIntervalMs?: number | undefined;
   /**

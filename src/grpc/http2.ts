@@ -25,9 +25,10 @@ import type { Http2Stream } from "./http2-stream.ts";
 import { OpenStreams } from "./open-streams.ts";
 import { Output, type OutputSource } from "./output.ts";
 import { PingPolicy } from "./ping-policy.ts";
-import { ReceiveWindows, STREAM_WINDOW_BYTES } from "./receive-windows.ts";
+import { ReceiveWindows } from "./receive-windows.ts";
 import { Sender } from "./sender.ts";
 import { applySettings, defaultSettings, encodeSettings, type PeerSettings, Setting } from "./settings.ts";
+import { turnsOf } from "./turns.ts";
 
 /** Largest frame we accept, the protocol's default. Larger frames would span socket reads and need copying. */
 const FRAME_MAX_BYTES = 16_384;
@@ -69,12 +70,12 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
     this.#stream = stream;
     this.#owner = owner;
     this.#options = options;
-    this.output = new Output(stream, this);
+    this.output = new Output(stream, this, turnsOf(options.clock));
     this.sender = new Sender<S>(this.output, this.peer, owner, options.streamQueueBytes);
     this.streams = new OpenStreams<S>(options, owner, this.output, this.sender, this.peer);
     this.#parser = new FrameParser(FRAME_MAX_BYTES, this);
     this.#blocks = new HeaderBlocks<Head>((fields, tooLarge) => owner.interpret(fields, tooLarge), this);
-    this.#windows = new ReceiveWindows(this.output);
+    this.#windows = new ReceiveWindows(this.output, options.streamWindowBytes);
     this.#control = new FloodGuard(options.clock, CONTROL_BURST, CONTROL_PER_SECOND);
     this.#lastPingAtMs = options.clock.monotonicMs();
     this.#pings =
@@ -93,7 +94,7 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
     this.output.settings(
       encodeSettings([
         server ? [Setting.MAX_CONCURRENT_STREAMS, this.#options.maxConcurrentStreams] : [Setting.ENABLE_PUSH, 0],
-        [Setting.INITIAL_WINDOW_SIZE, STREAM_WINDOW_BYTES],
+        [Setting.INITIAL_WINDOW_SIZE, this.#options.streamWindowBytes],
         [Setting.MAX_HEADER_LIST_SIZE, HEADER_LIST_MAX_BYTES],
       ]),
     );

@@ -4,7 +4,6 @@ import { ConnectionError, ErrorCode } from "./frames.ts";
 import type { Http2Options, Http2Owner } from "./http2-owner.ts";
 import type { Http2Stream } from "./http2-stream.ts";
 import type { Output } from "./output.ts";
-import { STREAM_WINDOW_BYTES } from "./receive-windows.ts";
 import type { Sender } from "./sender.ts";
 import type { PeerSettings } from "./settings.ts";
 import { StreamIds } from "./stream-ids.ts";
@@ -60,7 +59,7 @@ export class OpenStreams<S extends Http2Stream> {
   /** Registers a locally opened stream. The caller must send HEADERS immediately. */
   attach(stream: S): void {
     stream.sendWindow = this.#peer.initialWindowBytes;
-    stream.receiveWindow = STREAM_WINDOW_BYTES;
+    stream.receiveWindow = this.#options.streamWindowBytes;
     this.#streams.add(stream);
   }
 
@@ -69,7 +68,7 @@ export class OpenStreams<S extends Http2Stream> {
     if (!this.ids.opens(streamId)) return null;
     const stream =
       this.#streams.size < this.#options.maxConcurrentStreams
-        ? this.#owner.open(streamId, this.#peer.initialWindowBytes, STREAM_WINDOW_BYTES)
+        ? this.#owner.open(streamId, this.#peer.initialWindowBytes, this.#options.streamWindowBytes)
         : null;
     if (stream === null) {
       this.countReset("too many refused streams");

@@ -1,4 +1,5 @@
 /** Serializes and batches the outgoing frames of one HTTP/2 connection. */
+import type { Turns } from "../env/clock.ts";
 import type { ByteStream } from "../env/streams.ts";
 import { Flag, FRAME_HEADER_BYTES, FrameType, writeFrameHeader } from "./frames.ts";
 
@@ -29,6 +30,7 @@ export interface OutputSource {
 export class Output {
   readonly #stream: ByteStream;
   readonly #source: OutputSource;
+  readonly #turns: Turns;
   #slab: Buffer = Buffer.allocUnsafeSlow(SLAB_MIN_BYTES);
   /** This connection's slab, which is empty, while `#slab` is the bulk slab. */
   #ownSlab: Buffer | null = null;
@@ -39,9 +41,10 @@ export class Output {
   #closed = false;
   #dataFrames = 0;
 
-  constructor(stream: ByteStream, source: OutputSource) {
+  constructor(stream: ByteStream, source: OutputSource, turns: Turns) {
     this.#stream = stream;
     this.#source = source;
+    this.#turns = turns;
   }
 
   /** Unsent bytes, buffered here or in the byte stream. */
@@ -227,7 +230,7 @@ export class Output {
 
   #schedule(): void {
     this.#scheduled = true;
-    process.nextTick(flushScheduled, this);
+    this.#turns.atEnd(flushScheduled, this);
   }
 
   /** Runs the flush that was scheduled for the end of the turn. */

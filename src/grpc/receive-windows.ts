@@ -12,11 +12,13 @@ const CONNECTION_WINDOW_BYTES = 16 * 1024 * 1024;
  */
 export class ReceiveWindows {
   readonly #output: Output;
+  readonly #streamStepBytes: number;
   #window = CONNECTION_WINDOW_BYTES;
   #uncredited = 0;
 
-  constructor(output: Output) {
+  constructor(output: Output, streamWindowBytes: number) {
     this.#output = output;
+    this.#streamStepBytes = Math.ceil(streamWindowBytes / 4);
   }
 
   /** Enlarges the connection window from its initial 65,535 bytes, which SETTINGS cannot change. */
@@ -40,7 +42,7 @@ export class ReceiveWindows {
   /** Credits `size` bytes to the stream's window, and sends WINDOW_UPDATE once enough have accumulated. */
   credit(stream: Http2Stream, size: number): void {
     stream.uncredited += size;
-    if (stream.creditPaused || stream.detached || stream.uncredited < STREAM_WINDOW_BYTES / 4) return;
+    if (stream.creditPaused || stream.detached || stream.uncredited < this.#streamStepBytes) return;
     this.#output.windowUpdate(stream.id, stream.uncredited);
     stream.receiveWindow += stream.uncredited;
     stream.uncredited = 0;

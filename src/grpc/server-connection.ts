@@ -30,6 +30,7 @@ export interface ServerConnectionOptions extends CallRunnerOptions {
   readonly maxBodyBytes: number;
   readonly gunzip: Gunzip | null;
   readonly streamQueueBytes: number;
+  readonly streamWindowBytes: number;
   readonly minPingIntervalMs: number | undefined;
   readonly pingWhileReceivingMs: number | undefined;
 }
@@ -56,6 +57,7 @@ export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc
       role: "server",
       maxConcurrentStreams: options.maxConcurrentStreams,
       streamQueueBytes: options.streamQueueBytes,
+      streamWindowBytes: options.streamWindowBytes,
       minPingIntervalMs: options.minPingIntervalMs,
       pingWhileReceivingMs: options.pingWhileReceivingMs,
     });

@@ -13,8 +13,10 @@ import { Http1Connection, type Http1Handler, type RequestFilter } from "./http1.
 import { type Interceptor, InterceptorChain } from "./interceptors.ts";
 import { LocalConnection } from "./local-connection.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
+import { STREAM_WINDOW_BYTES } from "./receive-windows.ts";
 import type { Route, ServerStream, UnaryHandler } from "./server-call.ts";
 import { type Gunzip, ServerConnection, type ServerConnectionOptions } from "./server-connection.ts";
+import { turnsOf } from "./turns.ts";
 
 export type { ServerCall, ServerStream, ServerStreamHandler, UnaryHandler } from "./server-call.ts";
 
@@ -36,6 +38,11 @@ export interface GrpcServerOptions {
   readonly maxConcurrentStreams?: number;
   /** Unsent bytes above which a stream's `send` returns false. Default: 1 MiB. */
   readonly streamQueueBytes?: number;
+  /**
+   * The flow-control window of each stream. Default: 1 MiB. Below 64 KiB it suits only clients that wait for SETTINGS
+   * before they send, as ours does.
+   */
+  readonly streamWindowBytes?: number | undefined;
   /**
    * Unsent response bytes per connection above which deferred responses wait and new calls are refused. A stream is
    * reset if its handler queues this much after `send` has returned false. Default: 64 MiB.
@@ -203,6 +210,7 @@ export class GrpcServer {
       gunzip: options.gunzip ?? null,
       maxConcurrentStreams: options.maxConcurrentStreams ?? 4_096,
       streamQueueBytes: options.streamQueueBytes ?? 1024 * 1024,
+      streamWindowBytes: options.streamWindowBytes ?? STREAM_WINDOW_BYTES,
       connectionQueueBytes: options.connectionQueueBytes ?? 64 * 1024 * 1024,
       minPingIntervalMs: options.minPingIntervalMs,
       pingWhileReceivingMs: options.pingWhileReceivingMs,
@@ -311,7 +319,7 @@ class AcceptedConnection extends Expiring implements StreamHandler {
     } else if (length === PREFACE.length) {
       this.#first = Buffer.alloc(0);
       this.#http2 = new ServerConnection(this.#stream, this.#options, (step) =>
-        setImmediate(() => this.#guarded(step)),
+        turnsOf(this.#options.clock).next(() => this.#guarded(step)),
       );
       this.#http2.http2.data(first.subarray(PREFACE.length));
     } else {

@@ -2,7 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../src/base/prng.ts";
+import { nodeClock } from "../../src/env/node/clock.ts";
 import { Output } from "../../src/grpc/output.ts";
+import { turnsOf } from "../../src/grpc/turns.ts";
 import { slowTest } from "../support/effort.ts";
 import { DirectStream } from "./direct.ts";
 
@@ -26,7 +28,7 @@ class CopyingStream extends DirectStream {
 
 function connect() {
   const stream = new CopyingStream();
-  return { stream, output: new Output(stream, { writable() {} }), sent: [] as Buffer[] };
+  return { stream, output: new Output(stream, { writable() {} }, turnsOf(nodeClock)), sent: [] as Buffer[] };
 }
 
 test("a megabyte takes few writes, also after a connection was closed in the middle of one", () => {

@@ -33,8 +33,19 @@ export interface PeerTiming {
   readonly electionMs: number;
 }
 
+/** Smaller buffers than in production, so that the simulator's small messages fill them. */
+export interface PeerLimits {
+  /** Replaces `QUEUE_MAX_BYTES`. */
+  readonly queueBytes: number;
+  /** Unsent bytes above which a gRPC stream applies backpressure. */
+  readonly streamQueueBytes: number;
+  /** The flow-control window of an inbound stream. */
+  readonly streamWindowBytes: number;
+}
+
 export interface SenderOptions extends PeerTiming, HelloSender {
   readonly knobs?: Knobs;
+  readonly limits?: PeerLimits;
   readonly peer: MemberId;
   /** The peer's addresses, tried round-robin. At least one. */
   readonly addresses: readonly StreamAddress[];
@@ -242,7 +253,7 @@ class Link {
     const hello = makeHello(options, peer);
     const dial = (): ByteStream => network.connect(address);
     this.#priority = new PriorityConnection({ dial, hello, clock, timeoutMs: electionMs });
-    this.#connection = new GrpcConnection(dial(), { clock });
+    this.#connection = new GrpcConnection(dial(), { clock, streamQueueBytes: options.limits?.streamQueueBytes });
     this.#connection.onClosed((error) => this.break(error?.message ?? "closed by peer"));
     this.#stream = this.#connection.stream(
       Peer.Messages,
@@ -267,7 +278,7 @@ class Link {
     let dropped = false;
     for (const message of messages) {
       const bytes = sizeOf(message);
-      if (this.#waitingBytes + bytes > QUEUE_MAX_BYTES) {
+      if (this.#waitingBytes + bytes > (this.#options.limits?.queueBytes ?? QUEUE_MAX_BYTES)) {
         dropped = true;
         continue;
       }

@@ -15,10 +15,11 @@ import type { SnapshotPart } from "../../proto/gen/peerpb.ts";
 import { Peer } from "../../proto/gen/rpc.ts";
 import { KNOBS, type Knobs } from "../knobs.ts";
 import { type HelloSender, makeHello } from "./hello.ts";
-import type { PeerTiming } from "./sender.ts";
+import type { PeerLimits, PeerTiming } from "./sender.ts";
 
 export interface SnapshotSenderOptions extends PeerTiming, HelloSender {
   readonly knobs?: Knobs;
+  readonly limits?: PeerLimits;
   readonly peer: MemberId;
   readonly address: StreamAddress;
   readonly network: StreamNetwork;
@@ -60,8 +61,11 @@ export class SnapshotSender {
     this.peer = options.peer;
     this.#options = options;
     this.#source = source;
-    const { network, clock, address } = options;
-    this.#connection = new GrpcConnection(network.connect(address), { clock });
+    const { network, clock, address, limits } = options;
+    this.#connection = new GrpcConnection(network.connect(address), {
+      clock,
+      streamQueueBytes: limits?.streamQueueBytes,
+    });
     this.#stream = this.#connection.stream(
       Peer.Snapshot,
       {},

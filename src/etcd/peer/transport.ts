@@ -29,7 +29,7 @@ import type { Knobs } from "../knobs.ts";
 import type { Message, V2Support } from "../model.ts";
 import { PeerCounts } from "./counts.ts";
 import { type HelloSender, initialStateMismatch, makeHello, OLDEST_NESTING_MAX, whyRejected } from "./hello.ts";
-import { PeerSender, type PeerTiming, pingIntervals } from "./sender.ts";
+import { type PeerLimits, PeerSender, type PeerTiming, pingIntervals } from "./sender.ts";
 import { ipOf, isIp } from "./sightings.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
 import { SnapshotSender } from "./snapshot-sender.ts";
@@ -37,6 +37,7 @@ import { fromWire } from "./wire.ts";
 
 export interface PeerTransportOptions extends PeerTiming, HelloSender {
   readonly knobs?: Knobs;
+  readonly limits?: PeerLimits;
   /** Resolves a peer's URLs to addresses to dial. An empty list means that it cannot be dialled. */
   readonly addressesOf: (peer: MemberId, peerUrls: readonly string[]) => readonly StreamAddress[];
   /** Whether a peer whose host name fails may be dialled at the IP address that it connects from. Default: false. */
@@ -116,6 +117,7 @@ export class PeerTransport implements ClusterTransport<Message> {
       clock,
       maxRequestBytes: FRAME_MAX_BYTES,
       pingWhileReceivingMs: receiptEveryMs,
+      streamWindowBytes: this.#options.limits?.streamWindowBytes,
     });
     server.streaming(bounded(Peer.Messages, Frame), (stream) => this.#accept(stream));
     server.unary(bounded(Peer.Overtake, Frame), (frame) => this.#receivePriority(frame));
