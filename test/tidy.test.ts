@@ -485,6 +485,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/etcd/backend",
     "src/etcd/cluster",
     "src/etcd/mvcc",
+    "src/etcd/peer",
     "src/etcd/raft",
     "src/harness/model",
     "src/harness/history",
@@ -733,6 +734,11 @@ const BANS: readonly Ban[] = [
     pattern: /(?:\bkind [!=]==|\bcase) "(?:ts|etcd|mutant|endpoints)"|[tT]arget\??\.kind [!=]==|\bdataFormat [!=]== "/,
     where: /^src\/(?:commands|index|harness\/(?!targets\/))/,
     instead: "the target's capabilities, or isExternal",
+  },
+  {
+    pattern: /\bsetImmediate\(|\bprocess\.nextTick\(/,
+    where: /^src\/(grpc\/(?!turns\.ts)|etcd\/peer)/,
+    instead: "turnsOf(clock), which the simulator replaces",
   },
   { pattern: /\bMath\.random\(/, where: /^src\//, instead: "an injected, seeded Prng" },
   {

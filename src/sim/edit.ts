@@ -1,6 +1,6 @@
 /**
  * An edit removes parts of a seed's scenario. Shrinking produces one, and `--schedule` replays it from its text form,
- * such as "faults=2,5 heal=12000 clients=1 calm steady unwatched leaseless uncompacted unsliced".
+ * such as "faults=2,5 heal=12000 clients=1 calm steady unwatched leaseless uncompacted unsliced modelled".
  */
 import type { PlannedFault, Scenario } from "./model.ts";
 
@@ -23,6 +23,8 @@ export interface Edit {
   readonly uncompacted: boolean;
   /** No tiny slices, and no clients that use key ranges. */
   readonly unsliced: boolean;
+  /** The model of messages instead of the production peer transport. */
+  readonly modelled: boolean;
 }
 
 export const NO_EDIT: Edit = {
@@ -35,16 +37,18 @@ export const NO_EDIT: Edit = {
   leaseless: false,
   uncompacted: false,
   unsliced: false,
+  modelled: false,
 };
 
 /** The boolean parts of an edit. */
-export const EDIT_FLAGS: readonly ("calm" | "steady" | "unwatched" | "leaseless" | "uncompacted" | "unsliced")[] = [
+export const EDIT_FLAGS: readonly Exclude<keyof Edit, "faults" | "healMs" | "clients">[] = [
   "calm",
   "steady",
   "unwatched",
   "leaseless",
   "uncompacted",
   "unsliced",
+  "modelled",
 ];
 
 export function applyEdit(scenario: Scenario, edit: Edit): Scenario {
@@ -76,6 +80,7 @@ export function applyEdit(scenario: Scenario, edit: Edit): Scenario {
     leases: edit.leaseless ? null : scenario.leases,
     history: edit.uncompacted ? null : scenario.history,
     slices: edit.unsliced ? null : scenario.slices,
+    transport: edit.modelled ? null : scenario.transport,
   };
 }
 

@@ -5,6 +5,7 @@
  *   seed -> Scenario     plain data: cluster, load and fault schedule            scenario.ts, edit.ts
  *        -> Simulation   machines, network, disks and clients on one scheduler   simulation.ts
  *        -> World        shared state: time, PRNGs, trace, first failure         world/
+ *        -> network      a model of messages, or the peer transport over TCP     world/, transport/
  *        -> clients      writes, reads, watches, leases, compaction, membership  clients/
  *        -> checkers     invariants after every event, checks of responses       checkers/
  *        -> SeedResult   counts, coverage, and the failure if there is one
@@ -18,6 +19,7 @@ import type { KvService } from "../etcd/service/kv.ts";
 import type { LeaseService } from "../etcd/service/lease.ts";
 import type { ClientRequests } from "../etcd/service/mutation-hooks.ts";
 import type { DoubtCause } from "../harness/model/doubts.ts";
+import type { TransportPlan } from "./transport/plan.ts";
 
 /** A machine number, or the leader at the time the fault begins. Without a leader, the fault is skipped. */
 export type Target = number | "leader";
@@ -223,6 +225,8 @@ export interface Scenario {
   /** The rate of each machine's monotonic clock; 1 is true time. */
   readonly clockRates: readonly number[];
   readonly network: NetworkPlan;
+  /** Null if a model stands in for the peer transport. */
+  readonly transport: TransportPlan | null;
   readonly disk: DiskPlan;
   readonly limits: LimitsPlan;
   readonly logCompaction: LogCompactionPlan;
@@ -272,6 +276,7 @@ export type FailureKind =
   | "answer differs from the twin"
   | "stale read"
   | "lease promise"
+  | "transport"
   | "not live"
   | "members disagree"
   | "check";
@@ -286,6 +291,7 @@ const FAILURE_LABELS: Partial<Record<FailureKind, string>> = {
   "state differs from the twin": "state differs from the reference model",
   "answer differs from the twin": "response differs from the reference model",
   "lease promise": "lease guarantee violated",
+  transport: "peer transport guarantee violated",
   "not live": "liveness failure",
   check: "history check failed",
 };

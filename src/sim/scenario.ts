@@ -23,6 +23,7 @@ import {
   type SlicePlan,
   type Target,
 } from "./model.ts";
+import { transportOf } from "./transport/plan.ts";
 
 const FIRST_FAULT_MS = 1_000;
 const HEAL_MS = 42_000;
@@ -83,7 +84,7 @@ export function scenarioOf(seed: number): Scenario {
   const kinds = kindsOf(rng);
   const spares = kinds.includes("membership") ? 1 + rng.below(SPARES_MAX) : 0;
   const machines = members + spares;
-  const scenario: Scenario = {
+  const scenario: Omit<Scenario, "transport"> = {
     seed,
     members,
     spares,
@@ -114,7 +115,8 @@ export function scenarioOf(seed: number): Scenario {
     endMs: END_MS,
   };
   const faults = scenario.leases === null || !isOn() ? scenario.faults : withLeaderPause(scenario.faults, rng);
-  return { ...scenario, faults: withLogCompactions(faults, namedPrng(seed, "log cuts"), machines) };
+  const transport = transportOf(namedPrng(seed, "transport"), members, scenario.load.valueMaxBytes);
+  return { ...scenario, transport, faults: withLogCompactions(faults, namedPrng(seed, "log cuts"), machines) };
 }
 
 /** Adds a pause of the leader that outlasts the short leases' TTL, the classic hazard for lease expiry. */

@@ -34,6 +34,7 @@ import { RangeClients } from "./clients/range-clients.ts";
 import { RequestTracker } from "./clients/requests.ts";
 import { Watcher } from "./clients/watcher.ts";
 import type { Scenario, SeedResult } from "./model.ts";
+import { TransportNetwork } from "./transport/network.ts";
 import { Faults } from "./world/faults.ts";
 import { Machine } from "./world/machine.ts";
 import { MessageNetwork } from "./world/message-network.ts";
@@ -91,7 +92,9 @@ class Simulation {
       { length: scenario.members + scenario.spares },
       (_, number) => new Machine(number, parts),
     );
-    const net = new MessageNetwork(world, this.#machines);
+    const net = scenario.transport
+      ? new TransportNetwork(world, this.#machines, scenario.transport)
+      : new MessageNetwork(world, this.#machines);
     net.listen({ sent: (message) => this.#safety.sent(message), arrived: () => {} });
     this.#operator = new Operator(world, this.#machines, this.#safety);
     for (const machine of this.#machines) machine.start();

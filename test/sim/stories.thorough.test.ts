@@ -40,6 +40,7 @@ function quiet(faults: readonly PlannedFault[]): Scenario {
     leases: null,
     history: null,
     slices: null,
+    transport: null,
     faults,
     healMs: 10_000,
     liveWithinMs: 10_000,

@@ -40,7 +40,9 @@ export class MachineClock {
       wallMs: () => this.wallMs(),
       after: (delayMs, action): Timer => {
         let cancelled = false;
-        const event = this.#scheduler.after(Math.max(0, (delayMs * 1000) / this.#rate), () =>
+        // A delay must not round to nothing, or a timer that waits again for its remainder would stop time.
+        const delayUs = delayMs > 0 ? Math.max(1, (delayMs * 1000) / this.#rate) : 0;
+        const event = this.#scheduler.after(delayUs, () =>
           run(() => {
             // After a pause, the process may cancel a timer that has already fired and was deferred.
             if (!cancelled) action();

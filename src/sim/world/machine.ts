@@ -48,6 +48,7 @@ export interface MachineParts {
 export class Process implements NetworkProcess {
   alive = true;
   paused = false;
+  resumedAtUs = 0;
   /** Callbacks that became due while the process was paused. */
   readonly deferred: (() => void)[] = [];
   /** Called when the process exits. */
@@ -214,6 +215,7 @@ export class Machine implements NetworkPort {
     const waiting = process.deferred.splice(0);
     this.#parts.world.log(this.name, () => `resumes with ${waiting.length} deferred callbacks`);
     process.paused = false;
+    process.resumedAtUs = this.#parts.world.scheduler.nowUs;
     for (let last = waiting.length - 1; last > 0; last--) {
       const other = this.#rng.below(last + 1);
       [waiting[last], waiting[other]] = [waiting[other] as () => void, waiting[last] as () => void];

@@ -12,6 +12,8 @@ import { machineName, memberId, type World } from "./world.ts";
 export interface NetworkProcess {
   readonly alive: boolean;
   readonly paused: boolean;
+  /** When its last pause ended, or 0. */
+  readonly resumedAtUs: number;
   /** Called when the process exits. */
   readonly onEnd: Set<() => void>;
   handler: ClusterTransportHandler<Message> | null;
