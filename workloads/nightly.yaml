@@ -2,12 +2,15 @@
 # consistency while members are killed, paused and partitioned. Its benchmarks need two fast cores, or more.
 # To fail on the first slow night, name the previous build: faultline suite nightly --target ts=DIR --against ts=LAST
 name: nightly
-description: Benchmarks, watches, leases and faults on etcd-ts and two releases of Go etcd, in half an hour.
-budget: 30m
+description: Benchmarks, watches, leases and faults on etcd-ts and two releases of Go etcd, in 35 minutes.
+budget: 35m
 # The release stays the same, because another one would start new baselines.
 targets: [ts, etcd, etcd@3.7.3]
 # A fixed build that runs first and last. A change in its CPU cost shows that the host's speed changed.
 reference: etcd@3.7.3
+
+# Only etcd-ts has a simulator. New seeds each night find what the fixed seeds of the gates miss.
+simulation: { seeds: 900, fresh: true }
 
 # Each plan runs once on each target, and its metrics are compared with those of earlier suite runs.
 # `request.steady.cpu` includes warming up: in a plan with faults, `steady` is only the seconds before the first one.

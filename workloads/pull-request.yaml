@@ -8,6 +8,8 @@ budget: 20m
 targets: [ts]
 fitSettings: true
 
+# Only etcd-ts has a simulator. The seeds are fixed, so that a commit always gets the same result.
+simulation: { seeds: 300 }
 conformance: { gateway: true, differential: true, duration: 1s }
 plans:
   - operations

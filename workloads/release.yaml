@@ -1,14 +1,16 @@
 # The release gate: faultline suite release --target ts=DIR --against ts=LAST
 name: release
 description: Conformance, fault tests, a short soak and a hunt on a build, which must also upgrade from the last release (--against) and be no worse than it.
-budget: 60m
+budget: 65m
 targets: [ts]
 # The entries of the suite `pull-request`. They run first, and no --budget leaves them out.
-core: [conformance, operations, failover, durability, interruptions, short soak]
+core: [simulation, conformance, operations, failover, durability, interruptions, short soak]
 # The entries share out the settings of real clusters. One with users or a periodic corruption check must keep the
 # default `snapshot-catchup-entries`, because Go etcd has bugs when it applies a snapshot with either.
 fitSettings: true
 
+# Only etcd-ts has a simulator. The budget allows five minutes for it, so that it displaces no other entry.
+simulation: { seeds: 900 }
 conformance: { gateway: true, differential: true, drawnSeed: true, duration: 1s }
 upgrades: [{ plan: upgrade-aged, name: upgrade, set: { clients.users: 3 } }]
 # `comparePrevious` doubles an entry's time, so it is off for plans that only repeat the faults and requests of others.

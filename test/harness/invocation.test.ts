@@ -109,8 +109,9 @@ test("a stored command keeps only the program and the consent of its reader", ()
 
 test("no command of a stored suite run keeps a consent that its reader has not given", () => {
   const [command, bisect] = ["theirs run p --trust", "theirs bisect p --trust"];
+  const shrinkCommand = "theirs sim --seed 1 --shrink";
   const commands = { run: bisect, paired: { command: bisect, metrics: [] }, findings: [{ command: bisect }] };
-  const entry = { command, bisect: commands, comparison: { bisect }, onsets: [{ bisect }] };
+  const entry = { command, bisect: commands, comparison: { bisect }, onsets: [{ bisect }], shrinkCommand };
   const suiteRun = { runs: [entry], bisect: { command: bisect, args: ["bisect", "p", "--trust"] } };
   const restated = JSON.stringify(withRestatedCommands(suiteRun, BY_NAME));
   assert.equal(

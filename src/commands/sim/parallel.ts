@@ -8,7 +8,7 @@ import type { RemoteShard } from "../../harness/worker/remote-shard.ts";
 import { type SeedRange, SeedShare, seedsOf, shareSize, subShard } from "../../harness/worker/split.ts";
 import type { SeedResult } from "../../sim/model.ts";
 import { simulateAll } from "./pool.ts";
-import { SimSummary, type SimTotals } from "./summary.ts";
+import { type SimBatch, SimSummary } from "./summary.ts";
 import type { SimWork } from "./work.ts";
 
 /** Passed seeds are reported in batches at this interval, which keeps a pod's log small. */
@@ -17,17 +17,16 @@ const BATCH_MS = 5000;
 export interface SimInput extends SimWork {
   readonly seeds: SeedRange;
   readonly threads: number;
+  readonly stopsAtFailure: boolean;
 }
 
-export interface SimBatch {
+interface PodBatch extends Omit<SimBatch, "count"> {
   readonly seeds: readonly number[];
-  readonly failures: readonly SeedResult[];
-  readonly totals: SimTotals;
 }
 
-export const SIM_TASK: Task<SimInput, SimBatch> = {
+export const SIM_TASK: Task<SimInput, PodBatch> = {
   name: "sim",
-  async run({ seeds, mutant, threads }, { report, interruption }) {
+  async run({ seeds, mutant, threads, stopsAtFailure }, { report, interruption }) {
     let batch = { seeds: [] as number[], summary: new SimSummary(), startMs: performance.now() };
     const flush = (): void => {
       const { failures } = batch.summary;
@@ -38,9 +37,9 @@ export const SIM_TASK: Task<SimInput, SimBatch> = {
       batch.seeds.push(result.seed);
       batch.summary.add(result);
       if (result.failure !== null || performance.now() - batch.startMs >= BATCH_MS) flush();
-      return interruption.by !== null || (mutant !== null && result.failure !== null) ? "stop" : "continue";
+      return interruption.by !== null || (stopsAtFailure && result.failure !== null) ? "stop" : "continue";
     };
-    await simulateAll(seedsOf(seeds), { mutant }, onResult, threads).finally(flush);
+    await simulateAll(seedsOf(seeds), { mutant }, onResult, { threads }).finally(flush);
   },
 };
 
@@ -51,27 +50,27 @@ interface PodSimulation extends SimWork {
   readonly shard: Shard;
   /** The number of threads in each pod. */
   readonly threads: number;
+  readonly stopsAtFailure: boolean;
   readonly onBatch: (batch: SimBatch) => void;
 }
 
 /** Rejects with `RunError` if no pod starts. */
 export function simulateInPods(
-  { base, count, shard: outer, mutant, threads, onBatch }: PodSimulation,
+  { base, count, shard: outer, mutant, threads, stopsAtFailure, onBatch }: PodSimulation,
   runtime: FanOutRuntime,
   context: SeriesContext,
 ): Promise<ShardResults> {
   const caught = new AbortController();
   const work = async (shard: RemoteShard): Promise<void> => {
     const share = new SeedShare(base, count, subShard(outer, shard.shard));
-    const take = (batch: SimBatch): void => {
+    const take = (batch: PodBatch): void => {
       for (const seed of batch.seeds) share.add(seed);
-      onBatch(batch);
-      // One failing seed is enough to catch a mutant.
-      if (mutant !== null && batch.failures.length > 0) caught.abort();
+      onBatch({ ...batch, count: batch.seeds.length });
+      if (stopsAtFailure && batch.failures.length > 0) caught.abort();
     };
     let hasEnded = false;
     while (!hasEnded && share.missing > 0)
-      hasEnded = await shard.run(SIM_TASK, () => ({ seeds: share.rest, mutant, threads }), take);
+      hasEnded = await shard.run(SIM_TASK, () => ({ seeds: share.rest, mutant, threads, stopsAtFailure }), take);
     if (share.missing > 0 && !caught.signal.aborted) shard.lose(`${share.missing} of its seeds have no result`);
   };
   const shards = Math.min(runtime.parallel, shareSize(count, outer));

@@ -20,6 +20,13 @@ export interface SimTotals {
   readonly causes: readonly DoubtCause[];
 }
 
+/** The results of several seeds. */
+export interface SimBatch {
+  readonly count: number;
+  readonly failures: readonly SeedResult[];
+  readonly totals: Omit<SimTotals, "wallSeconds" | "seedsPerMinute">;
+}
+
 export class SimSummary {
   readonly failures: SeedResult[] = [];
   readonly undecided: string[] = [];
@@ -35,7 +42,7 @@ export class SimSummary {
 
   add(result: SeedResult): void {
     const { seed, operations, failure, undecided, causes, simulatedMs, events, faults, coverage } = result;
-    this.addPart(1, failure === null ? [] : [result], {
+    const totals = {
       simulatedSeconds: simulatedMs / 1000,
       events,
       operations,
@@ -44,15 +51,11 @@ export class SimSummary {
       coverage,
       undecided: undecided.map((text) => `seed ${seed}: ${text}`),
       causes,
-    });
+    };
+    this.addBatch({ count: 1, failures: failure === null ? [] : [result], totals });
   }
 
-  /** Adds the totals of several seeds. */
-  addPart(
-    seeds: number,
-    failures: readonly SeedResult[],
-    part: Omit<SimTotals, "wallSeconds" | "seedsPerMinute">,
-  ): void {
+  addBatch({ count: seeds, failures, totals: part }: SimBatch): void {
     this.seeds += seeds;
     this.#simulatedMs += part.simulatedSeconds * 1000;
     this.#events += part.events;

@@ -25,6 +25,7 @@ export function suiteListing(suite: Suite, warnings: readonly string[]): Printou
       targets: group.map(({ target }) => target),
       optional: !isRequired(entry) && entry.mayOverrun !== true,
       ...(comparesPrevious(entry) && { comparePrevious: true }),
+      ...(entry.kind === "simulation" && entry.simulation),
       expectedMs: entry.whyUnfit === undefined ? expectedMs(entry, []) : 0,
       ...(entry.changes && { changes: entry.changes }),
       ...(entry.whyUnfit !== undefined && { skipped: entry.whyUnfit }),
@@ -35,6 +36,7 @@ export function suiteListing(suite: Suite, warnings: readonly string[]): Printou
     entry.name,
     [
       kindOfRun(entry).label,
+      ...(entry.seeds === undefined ? [] : [plural(entry.seeds, entry.fresh ? "fresh seed" : "seed")]),
       ...(entry.comparePrevious ? ["on both builds"] : []),
       ...(entry.optional ? ["optional"] : []),
       ...(entry.changes && entry.skipped === undefined ? ["fitted"] : []),
@@ -55,7 +57,8 @@ export function suiteListing(suite: Suite, warnings: readonly string[]): Printou
       timeText(sum(bugJobs.map(({ entry }) => expectedMs(entry, []))) / bugJobs.length),
       [...new Set(bugJobs.map(({ target }) => target))].join(", "),
     ]);
-  const needingAgainst = only === undefined ? [...new Set(suite.leftOut.map((entry) => entry.name))] : [];
+  const comparisons = suite.leftOut.filter(({ kind }) => kind === "compare");
+  const needingAgainst = only === undefined ? [...new Set(comparisons.map((entry) => entry.name))] : [];
   const title = only === undefined ? `suite ${name}` : `a part of suite ${name}`;
   const lines = [
     `${title}, with a budget of ${timeText(budgetMs)}${against === null ? "" : `, against ${against}`}`,

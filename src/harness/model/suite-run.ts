@@ -217,6 +217,8 @@ export interface SuiteEntry {
    * conclusive.
    */
   readonly isTolerable?: true;
+  /** For a simulation that has failed: the command that shrinks its first failing seed. */
+  readonly shrinkCommand?: string;
   /** Set for a path or checkout that ran. Absent in the releases that kept a separate series for each such target. */
   readonly isReplaceable?: true;
   /** For a target that is built from git, if the entry has failed or tracks metrics. */

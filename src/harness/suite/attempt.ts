@@ -77,6 +77,8 @@ export interface Attempt {
   readonly comparison?: EntryComparison;
   /** Set if that comparison has failed a limit, and its builds can be bisected. */
   readonly bisectEnds?: BisectEnds;
+  /** For a simulation that has failed: the command that shrinks its first failing seed. */
+  readonly shrinkCommand?: string;
   /** Set if it ran on the previous build, only so that the entry's targets can be compared with it. */
   readonly isPrevious?: true;
   /** The shard of a fan-out that ran it, from 1. Absent in a local run. */

@@ -12,6 +12,7 @@ import type { Registry } from "../registry.ts";
 export const PARTS = [
   "before",
   "mustFail",
+  "simulation",
   "conformance",
   "upgrades",
   "plans",
@@ -60,6 +61,17 @@ export interface PlainSpec<Kind extends string> extends CommonSpec {
   readonly kind: Kind;
 }
 
+export interface SimulationSpec extends CommonSpec {
+  readonly kind: "simulation";
+  readonly simulation: SimulationSettings;
+}
+
+export interface SimulationSettings {
+  readonly seeds: number;
+  /** Whether each suite run draws its first seed, instead of beginning with seed 1. */
+  readonly fresh: boolean;
+}
+
 export interface ConformanceSpec extends CommonSpec {
   readonly kind: "conformance";
   /** What the conformance test runs in addition to its rows over gRPC. Absent if the suite only says `true`. */
@@ -101,6 +113,7 @@ export interface HuntSpec extends CommonSpec {
 export type EntrySpec =
   | PlainSpec<"before">
   | PlainSpec<"mustFail">
+  | SimulationSpec
   | ConformanceSpec
   | PlainSpec<"upgrades">
   | PlanSpec
@@ -153,7 +166,7 @@ export interface FitOnTarget extends TargetFit {
 
 /** An entry with all of its targets, while the suite is validated. */
 export type ListedEntry<Spec extends EntrySpec = EntrySpec> = Spec & {
-  /** Empty if `skipWithoutAgainst` has removed all targets. `fits` is then for etcd-ts, and serves only validation. */
+  /** Empty if the suite leaves the entry out for all of them. `fits` is then for etcd-ts, and serves only validation. */
   readonly targets: readonly string[];
   readonly fits: readonly FitOnTarget[];
   /** The registry that its plans were parsed with. */

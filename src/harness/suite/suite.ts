@@ -24,7 +24,10 @@ export interface Suite<Item = Entry> {
    * entry's targets are in a row, so that they see similar host conditions.
    */
   readonly entries: readonly Item[];
-  /** The comparisons that `skipWithoutAgainst` has left without targets. They are only validated. */
+  /**
+   * The entries without targets, which are only validated: comparisons with `skipWithoutAgainst`, and a simulation if
+   * no target has a simulator.
+   */
   readonly leftOut: readonly Item[];
   /** The bug plans that a target cannot run whole. They have no record in `entries`. */
   readonly leftOutBugPlans: readonly LeftOutPlan[];

@@ -130,6 +130,9 @@ const COMMAND_LINES: readonly string[] = [
   "sim --seeds 2 --shard 3/2",
   "sim --seed 1 --schedule faults=x",
   "sim --seed 1 --mutant kind",
+  "sim --seeds 2 --target etcd",
+  "sim --seeds 2 --target ts@image:etcd-ts:1",
+  "sim --seeds 2 --target ts=DIR --runtime kubernetes",
 
   // Plans and other inputs.
   "run DIR/late.yaml",

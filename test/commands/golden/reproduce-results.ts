@@ -199,6 +199,7 @@ function sim(end: Partial<SeedResult>): ResultDocument {
   return seedsResult({
     base: 1,
     seeds: 50,
+    plannedSeeds: 50,
     mutant: null,
     ...summary.totals(),
     wallSeconds: 30,

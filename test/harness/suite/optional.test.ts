@@ -15,13 +15,15 @@ import { fakeSuiteRunner, type ScriptedResult, suiteOf, withOutages } from "./fa
 
 const MINUTE_MS = 60_000;
 const RELEASE = await loadSuite("release", { registry: BUILT_IN, against: "ts=last" });
+/** What the budget has for the simulation. The minutes in the tests are those for all other entries. */
+const SIMULATION_MS = 5 * MINUTE_MS;
 const namesOf = (entries) => entries.map(({ name }) => name);
 const CORE = namesOf(RELEASE.entries.filter(({ isCore }) => isCore));
 const BUG_PLANS = namesOf(RELEASE.entries.filter(({ kind }) => kind === "bugs"));
 /** A run's time beside its load, less the 15 s that the schedule estimates for that. */
 const [USUAL_RUNNER_MS, SLOW_RUNNER_MS] = [-9000, 10_000];
-/** The faults of these entries outlast their phases, which the estimates do not know. */
-const UNFORESEEN_MS = { durability: 15_000, upgrade: 40_000 };
+/** The simulation uses up its share, and the faults of the others outlast their phases. The estimates know neither. */
+const UNFORESEEN_MS = { simulation: 50_000, durability: 15_000, upgrade: 40_000 };
 
 interface Circumstances {
   readonly runnerMs?: number;
@@ -33,7 +35,7 @@ interface Circumstances {
 /** On every runner, the comparison needs its whole budget. */
 async function release(t: TestContext, minutes: number, circumstances: Circumstances = {}) {
   const { runnerMs = SLOW_RUNNER_MS, results = {}, unlucky } = circumstances;
-  const suite = withBudget(RELEASE, minutes * MINUTE_MS);
+  const suite = withBudget(RELEASE, minutes * MINUTE_MS + SIMULATION_MS);
   const fake = fakeSuiteRunner(t);
   fake.spendsBudget = true;
   const plans: string[] = [];
@@ -66,7 +68,7 @@ slowTest("on a usual runner, the hour has time for every entry and most bug plan
   assert.ok(plans.includes("compare costs"));
   const ran = BUG_PLANS.filter((name) => plans.includes(name));
   assert.ok(ran.length > BUG_PLANS.length / 2, `${ran.length} of ${BUG_PLANS.length}`);
-  assert.ok(tookMs <= 60 * MINUTE_MS);
+  assert.ok(tookMs <= RELEASE.budgetMs);
 });
 
 for (const minutes of [30, 40, ...nightlyCases(20, 34, 45, 50, 55)])
@@ -83,7 +85,9 @@ for (const minutes of [30, 40, ...nightlyCases(20, 34, 45, 50, 55)])
   });
 
 test("40 minutes require the comparison, and leave out what the guide says", () => {
-  const beyond = withBudget(RELEASE, 40 * MINUTE_MS).entries.filter(({ isBeyondBudget }) => isBeyondBudget);
+  const beyond = withBudget(RELEASE, 40 * MINUTE_MS + SIMULATION_MS).entries.filter(
+    ({ isBeyondBudget }) => isBeyondBudget,
+  );
   const plans = ["kubernetes", "api", "lease-churn", "bugs/etcd-15247", "restore"];
   assert.deepEqual(namesOf(beyond), [...plans, "soak", "compare costs", "hunt"]);
 });
@@ -93,7 +97,7 @@ test("waiver optional-entry stops at a required entry, and at any result of an o
   const results = { conformance: { tookMs: 30 * MINUTE_MS } };
   assert.deepEqual(reasonsOf(await release(t, 60, { results })), ["compare steady on ts"]);
   assert.ok(reasonsOf(await release(t, 40, { results })).includes("compare steady on ts"));
-  const tooShort = await release(t, 4);
+  const tooShort = await release(t, 4 - SIMULATION_MS / MINUTE_MS);
   assert.ok(reasonsOf(tooShort).includes("failover on ts"));
   assert.match(tooShort.warnings[0], /^the suite cannot pass/);
   const violated = await release(t, 60, {

@@ -126,14 +126,16 @@ test("the suite pull-request is the core of the gate and its costs, without the 
   const { core, upgrades, compare, hunts, search, bugs, ...release } = read("release");
   const { name, description, budget, plans: own, compare: costs, known = [], ...settings } = read("pull-request");
   assert.deepEqual(costs, compare.slice(1));
+  assert.ok(settings.simulation.seeds < release.simulation.seeds);
   // A pull request must not fail for requests that its author cannot foresee.
   const { drawnSeed: _, ...conformance } = release.conformance;
   const corePlans = release.plans.map(inFull).filter((entry) => core.includes(entry.name ?? entry.plan));
-  assert.deepEqual(core, ["conformance", ...corePlans.map((entry) => entry.name ?? entry.plan)]);
+  assert.deepEqual(core, ["simulation", "conformance", ...corePlans.map((entry) => entry.name ?? entry.plan)]);
   assert.deepEqual(
     { name, description, budget, ...settings, plans: own.map(inFull), known },
     {
       ...release,
+      simulation: { ...release.simulation, seeds: settings.simulation.seeds },
       conformance,
       name,
       description,

@@ -17,6 +17,7 @@ import { type TestContext, test } from "node:test";
 import { formatTarget, readLaunchedTarget } from "../../../src/harness/plan/target.ts";
 import { loadPlanText } from "../../../src/harness/run/plan-file.ts";
 import { atTestedCommits } from "../../../src/harness/run/tested-source.ts";
+import { findSimulator } from "../../../src/harness/targets/etcd-ts-simulator.ts";
 import { PATCHES } from "../../../src/harness/targets/go-overlay.ts";
 import { findProgram } from "../../../src/harness/targets/resolve.ts";
 import { withPinnedSources } from "../../../src/harness/targets/source/pinned.ts";
@@ -195,6 +196,22 @@ test("a commit of etcd-ts restores with its server, without another build, unles
   assert.deepEqual((await find(commits[1], true)).restoreTool, { command: [process.execPath, command.at(-1)] });
   assert.deepEqual(messages, []);
   await assert.rejects(find(commits[0], true), { missing: "restore-program" });
+});
+
+test("a commit's simulator is compiled only when it is asked for, and has the identity of its server", async (t) => {
+  const manifests = { "package.json": '{"version":"9.0.0"}', "package-lock.json": "1", "tsconfig.json": "{}" };
+  const { folder, repository, environment, messages, write, find } = setUp(t, { ...manifests, "src/etcd/main.ts": "" });
+  write("tsc", "#!/bin/sh\nmkdir -p dist/src && cp tsconfig.json dist/src/main.js");
+  write("bin/npm", `#!/bin/sh\nmkdir -p node_modules/.bin && cp ${folder}/tsc node_modules/.bin`);
+  const { identity } = await find("ts@git:DIR");
+  assert.ok(!existsSync(join(folder, "faultline/source-simulators")));
+  const context = { environment, log: (text: string) => messages.push(text), signal: new AbortController().signal };
+  messages.length = 0;
+  for (const revision of ["", "#main"]) {
+    const { program, build } = await findSimulator(`ts@git:${repository.root}${revision}`, context);
+    assert.deepEqual([build, messages.length], [identity, 1]);
+    assert.ok(JSON.parse(readFileSync(program.at(-1), "utf8")).include.includes("src/commands/sim"));
+  }
 });
 
 test("index flags hide neither an edit nor a deletion", async (t) => {

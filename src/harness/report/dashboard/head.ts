@@ -31,6 +31,7 @@ import {
   onsetText,
   regressionAdvice,
 } from "../text/regression.ts";
+import { simulationSteps } from "../text/simulation.ts";
 import { suiteCaveats } from "../text/suite-caveats.ts";
 import { type PassAnswer, passAnswer } from "../text/suite-pass.ts";
 import { issueLinks, type ReportLinks, reportLink, reportLinks } from "./links.ts";
@@ -102,10 +103,11 @@ function reasonLead(reason: Evidence, { suiteRuns, rows }: SuiteTable, latest: S
       ? steps.slice(0, 1).map(({ text }) => text)
       : ["Compare its timeline with that of the previous build."];
   const previousLink = previous === undefined ? null : reportLink(previous, links, "Open that of the previous build.");
+  const repeat = { text: [...advice, "This repeats the run:"].join(" "), command: run.command };
   return {
     sentence,
     proof: html`In <b>${row.label}</b>${finding === null ? "" : `: ${run.headline}`}. ${streakText(row, suiteRuns)} ${reportLink(run, links, "Open its report.")} ${previousLink} ${issueLinks([run])}`,
-    next: [{ text: [...advice, "This repeats the run:"].join(" "), command: run.command }],
+    next: run.shrinkCommand === undefined ? [repeat] : simulationSteps(run),
     row: sentence.length > SENTENCE_MAX ? undefined : row,
   };
 }

@@ -111,6 +111,6 @@ function runCard(row: RunRow, suiteRuns: readonly SuiteRun[], links: ReportLinks
   const streak = streakText(row, suiteRuns);
   return html`<article class="run ${run.outcome}"><h2>${row.label}</h2>
 <p>${entryHeadline(run)} ${reportLink(run, links)} ${issueLinks([run])}</p>
-${streak === null ? null : html`<p class="soft">${streak}</p>`}<pre>${run.command}</pre></article>
+${streak === null ? null : html`<p class="soft">${streak}</p>`}<pre>${run.shrinkCommand ?? run.command}</pre></article>
 `;
 }

@@ -15,7 +15,7 @@ const SAVED_MIN = 5;
 /** The names that would fit every build of etcd. */
 const GENERIC_NAME = /^etcd=…\/(?:bin\/)?etcd(?:\+|$)/;
 /** The fields that hold what users paste or programs read: commands, entries for a suite file, links and JSON. */
-const VERBATIM_FIELDS = ["command", "bisect", "details", "footer", "link", "report", "markup", "json"];
+const VERBATIM_FIELDS = ["command", "shrinkCommand", "bisect", "details", "footer", "link", "report", "markup", "json"];
 /** Where a command or an option to paste begins within a line of prose. */
 const COMMAND_START = /\brepeat: |--targets? |`--against /;
 

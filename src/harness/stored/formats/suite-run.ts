@@ -117,6 +117,7 @@ const entry = z.object({
   isReplaceable: z.literal(true).optional(),
   isTolerable: z.literal(true).optional(),
   bisect: BISECT_COMMANDS.optional(),
+  shrinkCommand: text.optional(),
   planDigest: text.optional(),
   onsets: z.array(ONSET).optional(),
 });

@@ -11,6 +11,7 @@ import { readPlanText, standardized, type ValidationError } from "../../plan/tex
 import type { Registry } from "../../registry.ts";
 import { secretsIn } from "../../secrets/find.ts";
 import { addSecrets } from "../../secrets/known.ts";
+import { hasSimulator } from "../../targets/etcd-ts-simulator.ts";
 import { locatedTarget, refuseUntrusted } from "../../targets/file/consent.ts";
 import { isSameTarget, referredTarget } from "../../targets/same-target.ts";
 import { type EntrySpec, type FitOnTarget, type ListedEntry, plansOf } from "../entry.ts";
@@ -267,6 +268,12 @@ interface LocatedEntry {
   readonly targets: readonly string[];
 }
 
+function simulationEntries({ simulation }: SuiteSettings, targets: readonly string[]): readonly LocatedEntry[] {
+  if (simulation === undefined) return [];
+  const entry = { plan: "", name: "simulation", simulation };
+  return [{ kind: "simulation", path: ["simulation"], entry, targets: targets.filter(hasSimulator) }];
+}
+
 function conformanceEntries({ conformance }: SuiteSettings, targets: readonly string[]): readonly LocatedEntry[] {
   if (conformance === false) return [];
   const entry = { plan: "", name: "conformance", ...(conformance !== true && { conformance }) };
@@ -287,6 +294,7 @@ function entriesOf(data: SuiteSettings, targets: readonly string[] | null): read
   return [
     ...check("before"),
     ...(mustFail === null ? [] : [selfCheck("mustFail", "mustFail", { plan: mustFail.plan }, mustFail.target)]),
+    ...simulationEntries(data, targets ?? data.targets),
     ...conformanceEntries(data, targets ?? data.targets),
     ...LISTS.flatMap((part) =>
       data[part].map((entry, i) => ({

@@ -1,6 +1,7 @@
 /** Reduces a suite to the entries that the user has chosen. */
 import { suggestion } from "../../plan/advice.ts";
 import { PlanError } from "../../plan/error.ts";
+import { SIMULATED_FORMS } from "../../targets/etcd-ts-simulator.ts";
 import { type Entry, isBugPlan } from "../entry.ts";
 import { isSelfCheck } from "../kinds/catalogue.ts";
 import { ALL_BUG_PLANS, type Suite } from "../suite.ts";
@@ -18,7 +19,10 @@ export function withOnly(suite: Suite, names: readonly string[]): Suite {
   const groups = [...new Set(listed.map(groupOf))];
   const all = [...new Set([...groups, ...listed.map(({ name }) => name)])];
   const unknown = names.find((name) => !all.includes(name));
-  if (suite.leftOut.some(({ name }) => name === unknown))
+  const withoutTargets = suite.leftOut.find(({ name }) => name === unknown);
+  if (withoutTargets?.kind === "simulation")
+    throw new PlanError(`--only: the entry "${unknown}" needs a target with a simulator: ${SIMULATED_FORMS}`);
+  if (withoutTargets !== undefined)
     throw new PlanError(`--only: the entry "${unknown}" needs --against, with a build of a target's store`);
   const leftOut = suite.leftOutBugPlans.find(({ name }) => name === unknown);
   if (leftOut !== undefined)

@@ -9,7 +9,7 @@ import { validationErrorsOf } from "../../plan/issues.ts";
 import { forEditors, isFields, jsonSchemaOf } from "../../plan/json-schema.ts";
 import { withoutExtensions } from "../../plan/plan.ts";
 import type { PlanText } from "../../plan/text.ts";
-import type { ConformanceSettings, Part } from "../entry.ts";
+import type { ConformanceSettings, Part, SimulationSettings } from "../entry.ts";
 import type { KnownFailure } from "../suite.ts";
 
 /** The parts that a suite file writes as lists of plans. */
@@ -41,6 +41,8 @@ export interface EntrySettings {
   readonly skipWithoutAgainst?: boolean | undefined;
   /** Only in the entry that is generated from the suite's top-level key `conformance`. */
   readonly conformance?: ConformanceSettings;
+  /** Only in the entry that is generated from the key `simulation`. */
+  readonly simulation?: SimulationSettings;
 }
 
 /** The settings of a suite file, with defaults applied. */
@@ -53,6 +55,7 @@ export interface SuiteSettings extends Readonly<Record<ListPart, readonly EntryS
   readonly reference?: string | undefined;
   readonly mustFail: { readonly plan: string; readonly target: string } | null;
   readonly fitSettings: boolean;
+  readonly simulation?: SimulationSettings | undefined;
   readonly conformance: boolean | ConformanceSettings;
   readonly thresholds: readonly string[];
   readonly metrics?: readonly string[] | undefined;
@@ -74,6 +77,7 @@ const ACCEPTED_MAX = 200;
 const THRESHOLDS_MAX = 200;
 const OPTIONAL_SETTINGS_MAX = 20;
 const HUNT_MIN_MS = 10_000;
+const SEEDS_MAX = 1_000_000;
 const FOLDERS_MAX = 10_000;
 
 const UNIT_BYTES = { KB: 1e3, MB: 1e6, GB: 1e9, TB: 1e12 } as const;
@@ -325,6 +329,15 @@ const mustFail = z.strictObject({
   target: target.describe("The server with the deliberate bug.").default("mutant:read-locally"),
 });
 
+const simulation = z.strictObject({
+  seeds: z
+    .int()
+    .min(1)
+    .max(SEEDS_MAX)
+    .describe("The number of seeds. The entry passes only if each has run and passed."),
+  fresh: z.boolean().describe("Draws new seeds in each suite run, instead of counting from seed 1.").default(false),
+});
+
 const conformance = z.strictObject({
   duration: duration
     .refine((ms) => ms <= 60_000, "must be at most 1m")
@@ -393,6 +406,11 @@ const suiteSchema = z.strictObject({
       "A self-check: the suite runs a plan on a server with a deliberate bug, and the checks must detect that bug. `null` disables the self-check.",
     )
     .default(mustFail.parse({})),
+  simulation: simulation
+    .describe(
+      "Runs `faultline sim` on each target that is `ts`, `ts=DIR` or `ts@git:`. Other stores and images have no simulator, and go without this entry.",
+    )
+    .optional(),
   conformance: z
     .union([z.boolean(), conformance])
     .describe(

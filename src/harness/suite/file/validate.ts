@@ -32,11 +32,11 @@ export function validateSuite(
     entries: suite.entries.filter((entry) => entry.kind === part),
   }));
   const all = listed.flatMap(({ entries }) => entries);
-  const conformance = suite.entries.filter(({ part }) => part === "conformance");
-  const tests = [...conformance, ...all];
+  const unlisted = suite.entries.filter(({ part }) => part === "simulation" || part === "conformance");
+  const tests = [...unlisted, ...all];
   if (tests.length === 0) return [{ path: [], message: "nothing to run: list plans under `plans` or `search`" }];
   const bugPlans = suite.entries.filter(isBugPlan);
-  const names = new Set(conformance.map(({ name }) => name));
+  const names = new Set(unlisted.map(({ name }) => name));
   return [
     ...optionalErrors([...tests, ...bugPlans]),
     ...coreErrors(data.core, tests),
@@ -87,14 +87,14 @@ function optionalErrors(all: readonly ListedEntry[]): readonly ValidationError[]
   }));
 }
 
-/** Reports each target that `skipWithoutAgainst` leaves without any entry. */
+/** Reports each target that `skipWithoutAgainst`, or the lack of a simulator, leaves without any entry. */
 function untestedErrors(
   data: SuiteSettings,
   all: readonly ListedEntry[],
   overrides: SuiteOverrides,
 ): readonly ValidationError[] {
   const tested = all.flatMap(({ targets }) => targets);
-  return data.compare.flatMap((entry, i) =>
+  const ofComparisons = data.compare.flatMap((entry, i) =>
     (overrides.targets ?? entry.targets ?? data.targets)
       .filter((target) => !tested.includes(target))
       .map((target) => ({
@@ -102,6 +102,10 @@ function untestedErrors(
         message: `leaves no entry for ${target}: pass --against with a build of that store`,
       })),
   );
+  if (data.simulation === undefined || ofComparisons.length > 0) return ofComparisons;
+  return (overrides.targets ?? data.targets)
+    .filter((target) => !tested.includes(target))
+    .map((target) => ({ path: ["simulation"], message: `leaves no entry for ${target}, which has no simulator` }));
 }
 
 /** Under a small budget only the core is required, so it must test every target. */

@@ -95,6 +95,7 @@ const attempt = z.object({
   comparison: ENTRY_COMPARISON.optional(),
   findings: z.array(z.object({ failure: FAILURE, folder: text })).optional(),
   bisectEnds: z.object({ good: text, bad: text }).optional(),
+  shrinkCommand: text.optional(),
   isPrevious: z.literal(true).optional(),
   pod: number.optional(),
   isNoisy: z.literal(true).optional(),

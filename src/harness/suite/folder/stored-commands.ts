@@ -31,10 +31,10 @@ export function withRestatedCommands({ bisect: _, ...suiteRun }: SuiteRun, invoc
 }
 
 function restatedEntry(run: SuiteEntry, restate: Restate): SuiteEntry {
-  const { bisect, comparison, onsets } = run;
+  const { bisect, comparison, onsets, shrinkCommand } = run;
   const command = restate(run.command);
   // A long history has many entries, and most of them need no copy.
-  if (command === run.command && (bisect ?? comparison?.bisect ?? onsets) === undefined) return run;
+  if (command === run.command && (bisect ?? comparison?.bisect ?? onsets ?? shrinkCommand) === undefined) return run;
   const withBisect = <Holder extends { readonly bisect?: string }>(holder: Holder): Holder =>
     holder.bisect === undefined ? holder : { ...holder, bisect: restate(holder.bisect) };
   return {
@@ -43,6 +43,7 @@ function restatedEntry(run: SuiteEntry, restate: Restate): SuiteEntry {
     ...(bisect && { bisect: restatedBisections(bisect, restate) }),
     ...(comparison && { comparison: withBisect(comparison) }),
     ...(onsets && { onsets: onsets.map(withBisect) }),
+    ...(shrinkCommand !== undefined && { shrinkCommand: restate(shrinkCommand) }),
   };
 }
 

@@ -11,10 +11,12 @@ import { CONFORMANCE } from "./conformance.ts";
 import { HUNTS } from "./hunts.ts";
 import type { EntryKind } from "./kind.ts";
 import { MUST_FAIL, PLANS, referenceKind, SEARCH, UPGRADES } from "./plans.ts";
+import { SIMULATION } from "./simulation.ts";
 
 export const ENTRY_KINDS: { readonly [Spec in EntrySpec as Spec["kind"]]: EntryKind<Spec> } = {
   before: referenceKind("before"),
   mustFail: MUST_FAIL,
+  simulation: SIMULATION,
   conformance: CONFORMANCE,
   upgrades: UPGRADES,
   plans: PLANS,

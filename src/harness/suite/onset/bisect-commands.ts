@@ -40,7 +40,7 @@ export function bisectField(
     }));
   const ofFindings = findings.length === 0 ? {} : { findings };
   // These entries have no plan with phases that `bisect` could run.
-  if (entry.kind === "hunts" || entry.kind === "conformance" || entry.plan.costs !== undefined)
+  if (["hunts", "conformance", "simulation"].includes(entry.kind) || entry.plan.costs !== undefined)
     return { bisect: ofFindings };
   const { rate, duration } = entry.scale;
   const load = [entry.argument, ...bisectOptions(entry, suite), ...(rate === undefined ? [] : ["--rate", `${rate}`])];

@@ -67,6 +67,8 @@ function onsetOf(suspect: Suspect, current: SuiteRun, log: CommitLog | undefined
   const range = goods && rangeOf(goods, bad.commit, firstBad, log);
   const bisect = commandOf(suspect, good, bad, range);
   const isRandom = run.part === "search" || run.part === "hunts" || passed[0]?.run.seed !== firstBad.run.seed;
+  // Any change to the server gives the simulator's seeds other runs, even if the seeds are fixed.
+  const dependsOnChance = run.part === "simulation" || (symptom.kind === "failure" && isRandom);
   // Up to 0.9.0, a history has no digests.
   const before = passed.find(({ suiteRun }) => suiteRun.startedAt === good?.startedAt)?.run.planDigest;
   const after = firstBad.run.planDigest;
@@ -78,7 +80,7 @@ function onsetOf(suspect: Suspect, current: SuiteRun, log: CommitLog | undefined
     ...(good && { good }),
     bad,
     ...(range && { range }),
-    ...(symptom.kind === "failure" && tested.length > 0 && isRandom && { mayBeOlder: true }),
+    ...(tested.length > 0 && dependsOnChance && { mayBeOlder: true }),
     ...(before !== undefined && after !== undefined && before !== after && { hasPlanChanged: true }),
     ...(seenBefore && { seenBefore: seenBefore.suiteRun.startedAt }),
     ...(bisect !== null && { bisect }),

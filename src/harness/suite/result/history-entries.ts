@@ -218,7 +218,7 @@ function entryOf(
 ): SuiteEntry {
   const { reportOf } = facts;
   const { part, entry } = job;
-  const { plan, target, version, build, seed, command, broken } = shown;
+  const { plan, target, version, build, seed, command, broken, shrinkCommand } = shown;
   const outcome = outcomeOfEntry(evidence);
   const known = evidence.filter(({ kind }) => kind === "known");
   const ifPassed = known.map((one) => one.summary).join("; ") || shown.headline;
@@ -243,6 +243,7 @@ function entryOf(
     ...(build === null ? {} : { build }),
     seed,
     command: commandAtCommit(command, target, build ?? undefined),
+    ...(shrinkCommand !== undefined && { shrinkCommand }),
     outcome: ({ PASS: passed, FAIL: "failed", INCONCLUSIVE: "inconclusive" } as const)[outcome.status],
     exitCode: outcome.status === "PASS" && known.length > 0 ? shown.exitCode : outcome.exitCode,
     headline: headlineOf(outcome, ifPassed),

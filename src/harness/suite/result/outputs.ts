@@ -33,6 +33,7 @@ import { openLimitSteps } from "../../report/text/open-limit.ts";
 import { pairedBlocks } from "../../report/text/paired-change.ts";
 import { alsoWorseText } from "../../report/text/paired-headline.ts";
 import { regressionAdvice } from "../../report/text/regression.ts";
+import { simulationSteps } from "../../report/text/simulation.ts";
 import { type SuiteAnswer, suiteAnswer } from "../../report/text/suite-answer.ts";
 import { suiteCaveats } from "../../report/text/suite-caveats.ts";
 import { passAnswer } from "../../report/text/suite-pass.ts";
@@ -87,8 +88,11 @@ export function suiteRunResult(
     exported: exportedOf(suiteRun),
     targets: [...targetsOfSuiteRun(suiteRun), ...replacedTargetsIn(outcome.notes)],
     evidence: answer === null ? evidence : withoutRepeats(evidence, answer),
-    next: [...steps, ...deviationSteps(runs), ...acceptingSteps(runs)],
-    stepsOfFailures: onsetsOf(suiteRun).map((one) => ({ subject: one.onset.subject, steps: ownSteps(one) })),
+    next: [...runs.flatMap(simulationSteps), ...steps, ...deviationSteps(runs), ...acceptingSteps(runs)],
+    stepsOfFailures: [
+      ...runs.flatMap((run) => simulationSteps(run).map((step) => ({ subject: runSubject(run), steps: [step] }))),
+      ...onsetsOf(suiteRun).map((one) => ({ subject: one.onset.subject, steps: ownSteps(one) })),
+    ],
     opens: join(reportsDir, DASHBOARD_FILE),
     terminal: {
       label: `${suite}, ${formatDuration(tookMs * 1e6)}`,
@@ -176,6 +180,8 @@ function stepsAfter(
   if (regression) return hasCommand ? [] : [{ text: regressionAdvice(regression) }];
   const run = leadingRun(suiteRun);
   if (run === undefined) return nextStepsOf(outcome);
+  // A simulation has no report for the general advice to refer to.
+  if (run.shrinkCommand !== undefined) return [];
   const { part, report, previous } = run;
   // Each of the two runs has passed, so neither report alone shows what is wrong.
   const previousReport = previous?.runs.at(-1)?.report;

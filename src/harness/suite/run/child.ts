@@ -1,11 +1,12 @@
 /** Runs faultline in a child process, and collects its exit code, JSON result and progress. */
 
-import { spawn } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import type { Comparison } from "../../bench/compare/comparison.ts";
 import type { TargetConformance } from "../../conformance/conformance.ts";
+import { watchSilence } from "../../host/silence.ts";
 import { watchChild } from "../../host/watchdog.ts";
-import type { TestedStore } from "../../model/build.ts";
+import type { BuildIdentity, TestedStore } from "../../model/build.ts";
 import type { StopSignal } from "../../model/events.ts";
 import { EXIT, SIGNAL_EXITS } from "../../model/exit.ts";
 import type { Failure } from "../../model/failure.ts";
@@ -41,12 +42,22 @@ export interface ConformanceReport {
   readonly targets: readonly TargetConformance[];
 }
 
+/** What a suite reads of the output of `faultline sim --seeds --json`. */
+export interface SimulationReport {
+  readonly outcome: Outcome;
+  readonly base: number;
+  readonly seeds: number;
+  readonly plannedSeeds: number;
+  readonly build?: BuildIdentity;
+  readonly failures: readonly { readonly repeat: string }[];
+}
+
 /** What any command prints with `--json` when it ends without a result. */
 interface ErrorReport {
   readonly outcome: Outcome;
 }
 
-export type ChildReport = RunReport | Comparison | HuntReport | ConformanceReport | ErrorReport;
+export type ChildReport = RunReport | Comparison | HuntReport | ConformanceReport | SimulationReport | ErrorReport;
 
 interface ChildOptions {
   /** Node, its flags, and faultline's main file. */
@@ -54,10 +65,12 @@ interface ChildOptions {
   readonly args: readonly string[];
   readonly environment: NodeJS.ProcessEnv;
   readonly interruption: Interruption;
-  /** After this time the child gets SIGTERM, and a minute later SIGKILL. */
-  readonly timeoutMs: number;
-  /** Receives each line of the child's progress. */
-  readonly onLine: (line: string) => void;
+  /** After this time the child gets SIGTERM, and a minute later SIGKILL. Null if `silenceMs` is the only limit. */
+  readonly timeoutMs: number | null;
+  /** The child is killed if it prints no line to standard error for this long. Default: it may be silent. */
+  readonly silenceMs?: number;
+  /** Receives each line of the child's standard error: its progress, without the time, or else an error. */
+  readonly onLine: (line: string, isProgress: boolean) => void;
 }
 
 export interface ChildEnd {
@@ -66,6 +79,10 @@ export interface ChildEnd {
   readonly report: ChildReport | null;
   /** The child's first error line, or the reason why it died. Explains a missing `report`. */
   readonly error: string;
+  /** What the child printed to standard output before its JSON, such as a trace. Absent if there was nothing. */
+  readonly preamble?: string;
+  /** Set if it was killed because of `silenceMs`. */
+  readonly wasSilent?: true;
 }
 
 const GRACE_MS = 60_000;
@@ -83,7 +100,7 @@ const ERROR_MAX_LENGTH = 500;
  * counts with the exit code that it states.
  */
 export async function runChild(options: ChildOptions): Promise<ChildEnd> {
-  const { program, args, environment, interruption, timeoutMs, onLine } = options;
+  const { program, args, environment, interruption, onLine } = options;
   const [command, ...first] = program;
   const child = spawn(command, [...first, ...args, "--json"], {
     stdio: ["ignore", "pipe", "pipe"],
@@ -94,25 +111,25 @@ export async function runChild(options: ChildOptions): Promise<ChildEnd> {
   const forward = (): void => void child.kill(interruption.by ?? "SIGTERM");
   interruption.signal.addEventListener("abort", forward);
   void interruption.again.then(forward);
-  const stop = setTimeout(() => child.kill("SIGTERM"), timeoutMs);
-  const end = setTimeout(() => child.kill("SIGKILL"), timeoutMs + GRACE_MS);
+  const limits = limitTime(child, options);
   let error = "";
   const lines = createInterface({ input: child.stderr });
   lines.on("line", (line) => {
     if (!CLOCK.test(line) && line.trim() !== "" && error === "") error = line.slice(0, ERROR_MAX_LENGTH);
-    onLine(line.replace(CLOCK, ""));
+    limits.heard();
+    onLine(line.replace(CLOCK, ""), CLOCK.test(line));
   });
   let isKilledAfterResult = false;
   const abandon = (): void => {
     isKilledAfterResult = child.kill("SIGKILL");
-    if (isKilledAfterResult) onLine("killed the process, which did not exit after its result");
+    if (isKilledAfterResult) onLine("killed the process, which did not exit after its result", true);
     // A process that the child has started may hold the pipes open.
     child.stdout.destroy();
     child.stderr.destroy();
   };
   let exiting: NodeJS.Timeout | undefined;
   const expectEnd = (): void => {
-    clearTimeout(stop);
+    limits.end();
     // After a stall of the host, timers fire first. The immediate lets waiting output and an exit be seen before.
     exiting ??= setTimeout(() => setImmediate(abandon), EXIT_TIMEOUT_MS);
   };
@@ -136,13 +153,39 @@ export async function runChild(options: ChildOptions): Promise<ChildEnd> {
     });
     const report = reportIn(output);
     const stated = isKilledAfterResult ? statedExitCode(report) : undefined;
-    return { exitCode: stated ?? exitCode, report, error };
+    const preamble = preambleOf(output);
+    const extras = { ...(preamble !== "" && { preamble }), ...(limits.wasSilent() && { wasSilent: true as const }) };
+    return { exitCode: stated ?? exitCode, report, error, ...extras };
   } finally {
-    clearTimeout(stop);
-    clearTimeout(end);
+    limits.end();
     clearTimeout(exiting);
     interruption.signal.removeEventListener("abort", forward);
   }
+}
+
+/** Enforces `timeoutMs` and `silenceMs` until `end` is called. */
+function limitTime(child: ChildProcess, { timeoutMs, silenceMs }: ChildOptions) {
+  const killAfter = (ms: number, signal: NodeJS.Signals): NodeJS.Timeout => setTimeout(() => child.kill(signal), ms);
+  const timers =
+    timeoutMs === null ? [] : [killAfter(timeoutMs, "SIGTERM"), killAfter(timeoutMs + GRACE_MS, "SIGKILL")];
+  let wasSilent = false;
+  const onSilent = (): void => {
+    wasSilent = child.kill("SIGKILL");
+  };
+  const silence = silenceMs === undefined ? null : watchSilence(silenceMs, onSilent);
+  return {
+    heard: (): void => silence?.heard(),
+    wasSilent: (): boolean => wasSilent,
+    end(): void {
+      for (const timer of timers) clearTimeout(timer);
+      silence?.end();
+    },
+  };
+}
+
+/** The JSON is indented, so only its first line is a lone brace. */
+function preambleOf(output: string): string {
+  return output.slice(0, Math.max(0, output.lastIndexOf("\n{\n")));
 }
 
 /** The exit code that the child was about to end with. Every command adds its `outcome` to its JSON. */
@@ -153,7 +196,7 @@ function statedExitCode(report: ChildEnd["report"]): number | undefined {
 /** Parses the child's JSON output. Returns null if it is missing or truncated. */
 function reportIn(output: string): ChildEnd["report"] {
   try {
-    return JSON.parse(output);
+    return JSON.parse(output.slice(preambleOf(output).length));
   } catch {
     return null;
   }

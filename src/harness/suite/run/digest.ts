@@ -32,7 +32,9 @@ export function possibleDigests(suite: Suite): readonly string[] {
 }
 
 /** A hash of what one entry runs and checks. The fingerprint alone leaves out the checks. */
-export function planDigestOf({ fingerprint, scale, thresholds, plan }: PortableEntry): string {
+export function planDigestOf(entry: PortableEntry): string {
+  if (entry.kind === "simulation") return hashOf(JSON.stringify(entry.simulation));
+  const { fingerprint, scale, thresholds, plan } = entry;
   return hashOf(JSON.stringify([fingerprint.id, scale, thresholds, plan.checks, plan.failOnLog, plan.thresholds]));
 }
 
@@ -71,6 +73,7 @@ function hashedFields(group: EntryGroup, pluginHashes: Suite["pluginHashes"]): o
     ...(entry.kind === "compare" && { keepFaults: entry.keepFaults }),
     isOptional,
     ...(entry.kind === "conformance" && { conformance: entry.conformance }),
+    ...(entry.kind === "simulation" && { simulation: entry.simulation }),
     isCore,
     ...(isBugPlan(entry) && { isBugPlan: true }),
     ...(comparesPrevious(entry) && { comparesPrevious: true }),

@@ -15,8 +15,9 @@ export function attemptText(attempt: Attempt): string {
   // A run does not know the baseline thresholds, so its own headline may report a pass.
   const unnamed = word === "MISSED" && attempt.exitCode === EXIT.pass;
   const repeat = ["PASS", "FOUND", "KNOWN"].includes(word) ? "" : `\n         repeat: ${command}`;
+  const shrink = attempt.shrinkCommand === undefined ? "" : `\n         shrink: ${attempt.shrinkCommand}`;
   const reason = reasonOf(attempt);
-  return `${word} ${plan} on ${target}, ${formatDuration(tookMs * 1e6)}: ${unnamed ? attempt.missed.join(", ") : reason}${repeat}`;
+  return `${word} ${plan} on ${target}, ${formatDuration(tookMs * 1e6)}: ${unnamed ? attempt.missed.join(", ") : reason}${repeat}${shrink}`;
 }
 
 /** A run does not know which failures the suite lists, so its own headline may name one that decides nothing. */

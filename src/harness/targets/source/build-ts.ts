@@ -1,6 +1,7 @@
 /**
  * Builds etcd-ts from a commit or a working tree into the cache. A bisection builds many commits, so this compiles only
- * the servers, checks no types, and installs the dependencies once for each lock file.
+ * the servers, checks no types, and installs the dependencies once for each lock file. The simulator is a build of its
+ * own, which only `faultline sim` asks for.
  */
 import { cpSync, existsSync, renameSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
@@ -12,6 +13,7 @@ import { type ResolveContext, TargetError } from "../target.ts";
 import { type Project, type Snapshot, type SourceIdentity, withSnapshot } from "./snapshot.ts";
 
 const DEPENDENCIES: CacheSection = { name: "source-dependencies", entriesMax: 3 };
+const SIMULATORS: CacheSection = { name: "source-simulators", entriesMax: 8 };
 const STEP_TIMEOUT_MS = 20 * 60_000;
 const LOCK_FILE = "package-lock.json";
 const INPUTS = ["src", "package.json", LOCK_FILE, "tsconfig.json"];
@@ -35,6 +37,16 @@ const SERVERS_ONLY = {
   include: ["src/etcd", "src/mutants", "src/bundle"],
 };
 
+/** The compiler follows the imports of these, and no import names the script of the simulator's threads. */
+const SIMULATOR_ONLY = { ...SERVERS_ONLY, include: ["src/main.ts", "src/commands/sim"] };
+/** Since 0.10.0, main.js loads its commands from a bundle, which takes longer to build than all the rest. */
+const BUNDLE_LOADER = join("dist", "src", "bundle", "harness.js");
+const MAIN = join("dist", "src", "main.js");
+const UNBUNDLED_MAIN = `import { runProgram } from "./commands/program.js";
+import { exitAfterOutput } from "./env/node/exit.js";
+await exitAfterOutput(await runProgram(process.argv.slice(2)));
+`;
+
 /** Finds or builds a package with the servers. Rejects with the errors that `withBuildErrors` expects. */
 export function buildTsSource(
   source: GitSource,
@@ -49,16 +61,45 @@ export function buildTsSource(
       context.log(`building etcd-ts ${commitText(identity)} from ${source.repository}`);
       await snapshot.extract(work, INPUTS);
       if ((await snapshot.fingerprint([IMAGE_INPUT])) !== "") await snapshot.extract(work, [IMAGE_INPUT]);
-      symlinkSync(relative(work, join(dependencies, "node_modules")), join(work, "node_modules"));
-      renameSync(join(work, "tsconfig.json"), join(work, SERVERS_ONLY.extends));
-      writeFileSync(join(work, "tsconfig.json"), JSON.stringify(SERVERS_ONLY));
-      await runStep([join(work, "node_modules", ".bin", "tsc")], work, context);
+      await compile(work, dependencies, SERVERS_ONLY, context);
       // The first releases have no bundles.
       if (existsSync(join(work, BUNDLER))) await bundle(work, context);
       rmSync(join(work, "src"), { recursive: true });
     });
     return { root, identity };
   });
+}
+
+/** Finds or builds a `faultline` that can run `sim`, and resolves with its script. Rejects as `buildTsSource` does. */
+export function buildTsSimulator(
+  source: GitSource,
+  context: ResolveContext,
+): Promise<{ readonly main: string; readonly identity: SourceIdentity }> {
+  return withSnapshot(source, TS_SOURCE, context, async (snapshot) => {
+    const { identity } = snapshot;
+    const dependencies = await installDependencies(snapshot, context);
+    const inputs = [await snapshot.fingerprint(INPUTS), JSON.stringify(SIMULATOR_ONLY), UNBUNDLED_MAIN, ...PLATFORM];
+    const root = await cached(SIMULATORS, inputs, context.environment, async (work) => {
+      context.log(`building the simulator of etcd-ts ${commitText(identity)}`);
+      await snapshot.extract(work, INPUTS);
+      await compile(work, dependencies, SIMULATOR_ONLY, context);
+      if (existsSync(join(work, BUNDLE_LOADER))) writeFileSync(join(work, MAIN), UNBUNDLED_MAIN);
+      rmSync(join(work, "src"), { recursive: true });
+    });
+    return { main: join(root, MAIN), identity };
+  });
+}
+
+async function compile(
+  root: string,
+  dependencies: string,
+  project: typeof SERVERS_ONLY,
+  context: ResolveContext,
+): Promise<void> {
+  symlinkSync(relative(root, join(dependencies, "node_modules")), join(root, "node_modules"));
+  renameSync(join(root, "tsconfig.json"), join(root, project.extends));
+  writeFileSync(join(root, "tsconfig.json"), JSON.stringify(project));
+  await runStep([join(root, "node_modules", ".bin", "tsc")], root, context);
 }
 
 async function bundle(root: string, context: ResolveContext): Promise<void> {

@@ -274,8 +274,8 @@ test("the optional entry of a shipped suite counts in full once it has run", asy
 });
 
 for (const [name, shortMinutes] of [
-  ["pull-request", 10],
-  ["nightly", 28],
+  ["pull-request", 11],
+  ["nightly", 31],
 ])
   test(`the suite ${name} has time for the costs, and names them if a smaller budget has not`, async (t) => {
     const suite = await loadSuite(name, { registry: BUILT_IN, against: "ts=last", target: ["ts"] });
