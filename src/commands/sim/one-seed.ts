@@ -11,7 +11,7 @@ import { seedResult, shrinkStep } from "./result.ts";
 import { withThread } from "./thread.ts";
 import type { OneSeed, SeedTask, ShrunkSeed } from "./work.ts";
 
-export interface SeedSimulator {
+interface SeedSimulator {
   simulateOne(task: SeedTask, isTraced: boolean): Promise<OneSeed>;
   /** Resolves with null if the seed does not fail. */
   shrink(task: SeedTask): Promise<ShrunkSeed | null>;

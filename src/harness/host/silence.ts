@@ -3,7 +3,7 @@
 /** The timeout is counted in this many ticks. A host that is suspended or frozen loses only one of them. */
 const TICKS = 20;
 
-export interface SilenceWatch {
+interface SilenceWatch {
   /** Starts the timeout anew. */
   heard(): void;
   end(): void;

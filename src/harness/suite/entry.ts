@@ -166,7 +166,7 @@ export interface FitOnTarget extends TargetFit {
 
 /** An entry with all of its targets, while the suite is validated. */
 export type ListedEntry<Spec extends EntrySpec = EntrySpec> = Spec & {
-  /** Empty if the suite leaves the entry out for all of them. `fits` is then for etcd-ts, and serves only validation. */
+  /** Empty if the suite leaves the entry out everywhere. `fits` is then for etcd-ts, and serves only validation. */
   readonly targets: readonly string[];
   readonly fits: readonly FitOnTarget[];
   /** The registry that its plans were parsed with. */

@@ -4,6 +4,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { nodeCommand } from "../../../src/base/node-options.ts";
+import type { DoubtCause } from "../../../src/harness/model/doubts.ts";
 import { type EvidenceKind, isFailure } from "../../../src/harness/model/outcome.ts";
 import type { SuiteEntry, SuiteRun } from "../../../src/harness/model/suite-run.ts";
 import type { Interruption } from "../../../src/harness/run/hooks.ts";
@@ -25,6 +26,8 @@ export interface EntryResult {
   readonly status: "PASS" | "FAIL" | "INCONCLUSIVE" | "TIMEOUT";
   /** For a FAIL: the kinds of evidence that caused it. */
   readonly failures?: readonly EvidenceKind[];
+  /** For an INCONCLUSIVE: the causes of its doubts. */
+  readonly causes?: readonly DoubtCause[];
   readonly headline: string;
   readonly tookMs: number;
 }
@@ -46,9 +49,9 @@ export async function entriesOf(work: WorkFolder, name: string): Promise<readonl
   const entries = suite.entries.filter(({ part, whyUnfit }) => !LEFT_OUT.includes(part) && whyUnfit === undefined);
   return entries
     .map((entry) => {
-      const { part, argument, scale, set, thresholds, conformance } = entry;
+      const { part, argument, scale, set, thresholds, conformance, simulation } = entry;
       const known = suite.known.filter(({ plan }) => plan === entry.name);
-      const hash = digest([part, argument, scale, set, thresholds, conformance, known]);
+      const hash = digest([part, argument, scale, set, thresholds, conformance ?? simulation, known]);
       return {
         suite: name,
         name: entry.name,
@@ -117,7 +120,10 @@ export function resultOf(
     return { status: "FAIL", failures, headline: failed.headline };
   }
   if (isLate) return { status: "TIMEOUT", headline: "No verdict within the time limit" };
-  if (inconclusive !== undefined) return { status: "INCONCLUSIVE", headline: inconclusive.headline };
+  if (inconclusive !== undefined) {
+    const causes = (inconclusive.evidence ?? []).flatMap(({ kind, cause }) => (kind === "inconclusive" ? cause : []));
+    return { status: "INCONCLUSIVE", causes, headline: inconclusive.headline };
+  }
   return passed === undefined ? null : { status: "PASS", headline: passed.headline };
 }
 

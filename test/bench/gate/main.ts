@@ -1,16 +1,20 @@
 /**
- * Measures how much of etcd-ts a suite runs, and how many random one-line mutations it stops. README.md has the
- * results. Allow three hours on an idle machine: a stalled host can block a harmless mutation.
+ * Measures how much of etcd-ts a suite runs, and how many random one-line mutations and planted bugs it stops.
+ * README.md has the results. Allow three hours on an idle machine: a stalled host can block a harmless
+ * mutation.
  *
  *   npm run bench:gate -- draw --seed 4                    then label each mutation in the file that it names
  *   npm run bench:gate -- reach --skip soak --skip hunt    also lists the unreached code
  *   npm run bench:gate -- rate --seed 4 --skip soak --skip hunt
+ *   npm run bench:gate -- planted --patches DIR            planted/first/README.md has the method
  *
  *   --work DIR                  the work folder, of about 500 MB (default: .build/gate)
- *   --from DIR                  the built checkout to measure (default: this one)
- *   --suite NAME                a suite instead of pull-request and release; repeatable
+ *   --from DIR, --from COMMIT   the built checkout to measure (default: this one), or a commit to build
+ *   --suite NAME                a suite instead of pull-request and release; repeatable. `planted` takes the first
  *   --only ENTRY, --skip ENTRY  choose entries; repeatable
  *   --count N                   the number of mutations to draw; a larger one extends the draw (default: 40)
+ *   --patch NAME                with `planted`: run only the patches whose names begin like this; repeatable
+ *   --minutes N                 with `planted`: start no run after this time. With 0, it only reports
  *
  * A mutation is stopped if an entry of the suite blocks with this mutation alone, and passes without it. The previous
  * build is the one without mutations. The draw is uniform over all mutations that compile, whether or not a suite
@@ -20,7 +24,7 @@
  * The first command freezes a copy of the build in the work folder, so another build needs a new folder. Every result
  * is stored there, and an interrupted command resumes. To repeat one run, delete its file in reach/ or runs/.
  */
-import { writeFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { Interrupt, stoppedBy } from "../../../src/commands/shared/interrupt.ts";
@@ -28,6 +32,7 @@ import { lockDirectory } from "../../../src/env/node/directory-lock.ts";
 import { contextFile, drawFile, extendDraw, labelledMutations } from "./draw.ts";
 import { type Entry, entriesOf, resultText, subsumes } from "./entries.ts";
 import { placeOf } from "./mutation.ts";
+import { measurePlanted } from "./planted.ts";
 import { rateTables } from "./rate-report.ts";
 import { measureReach, type Reach, storedReach } from "./reach.ts";
 import { reachTables, unreachedList } from "./reach-report.ts";
@@ -43,6 +48,8 @@ interface ChosenSuite {
   /** The name, and the entries that the options leave out. */
   readonly title: string;
   readonly entries: readonly Entry[];
+  /** Also has those that the options leave out. */
+  readonly all: readonly Entry[];
 }
 
 const ROOT = join(import.meta.dirname, "..", "..", "..", "..");
@@ -54,6 +61,9 @@ const OPTIONS = {
   skip: { type: "string", multiple: true, default: [] },
   seed: { type: "string", default: "" },
   count: { type: "string", default: "40" },
+  patches: { type: "string", default: "" },
+  patch: { type: "string", multiple: true, default: [] },
+  minutes: { type: "string", default: "Infinity" },
 } as const;
 
 const interrupt = new Interrupt(() => console.error("stopping: the same command resumes"));
@@ -61,17 +71,26 @@ const interrupt = new Interrupt(() => console.error("stopping: the same command 
 async function main(): Promise<void> {
   const { values, positionals } = parseArgs({ allowPositionals: true, options: OPTIONS });
   const step = positionals.join(" ");
-  if (!["reach", "draw", "rate"].includes(step)) throw new Error("expected one step: reach, draw or rate");
-  const seed = step === "reach" ? 0 : positiveInteger("--seed", values.seed);
+  if (!["reach", "draw", "rate", "planted"].includes(step))
+    throw new Error("expected one step: reach, draw, rate or planted");
+  if (step === "planted" && !existsSync(values.patches)) throw new Error("--patches: expected a folder of patches");
+  if (!(Number(values.minutes) >= 0)) throw new Error("--minutes: expected a number");
+  const seed = step === "draw" || step === "rate" ? positiveInteger("--seed", values.seed) : 0;
   const count = positiveInteger("--count", values.count);
   const work = new WorkFolder(values.work);
-  const commit = work.freeze(resolve(values.from));
+  const commit = existsSync(values.from) ? work.freeze(resolve(values.from)) : work.freezeCommit(ROOT, values.from);
   console.error(`measuring the build of ${commit} that is frozen in ${work.path}`);
   // A second command would replace the mutant under a running entry.
   const lock = await lockDirectory(work.path);
   try {
     if (step === "draw") return await draw(work, commit, seed, count);
-    const suites = await chooseSuites(work, values.suite, values.only, values.skip);
+    const names = step === "planted" ? values.suite.slice(0, 1) : values.suite;
+    const suites = await chooseSuites(work, names, values.only, values.skip, step === "planted");
+    if (step === "planted") {
+      const [{ all, entries }] = suites;
+      const piece = { patches: values.patch, entries, untilMs: Number(values.minutes) * 60_000 };
+      return console.log(await measurePlanted(work, resolve(values.patches), all, piece, interrupt));
+    }
     await (step === "reach" ? reach(work, suites) : rate(work, suites, seed));
   } finally {
     await lock.release();
@@ -88,16 +107,19 @@ async function chooseSuites(
   names: readonly string[],
   only: readonly string[],
   skip: readonly string[],
+  withSimulation: boolean,
 ): Promise<readonly ChosenSuite[]> {
   const lists = await Promise.all(names.map((name) => entriesOf(work, name)));
   const known = new Set(lists.flat().map(({ name }) => name));
   const unknown = [...only, ...skip].find((name) => !known.has(name));
   if (unknown !== undefined) throw new Error(`there is no entry "${unknown}" (${[...known].join(", ")})`);
-  const isChosen = ({ name }: Entry): boolean => (only.length === 0 || only.includes(name)) && !skip.includes(name);
+  // Coverage is recorded only in servers, so the simulation has no reach by which to choose its mutations.
+  const isChosen = ({ name }: Entry): boolean =>
+    (only.length === 0 || only.includes(name)) && !skip.includes(name) && (withSimulation || name !== "simulation");
   return names.map((name, i) => {
     const omitted = lists[i].filter((entry) => !isChosen(entry)).map((entry) => entry.name);
     const title = `suite ${name}${omitted.length === 0 ? "" : `, without ${omitted.join(", ")}`}`;
-    return { name, title, entries: lists[i].filter(isChosen) };
+    return { name, title, entries: lists[i].filter(isChosen), all: lists[i] };
   });
 }
 

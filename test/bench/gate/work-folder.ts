@@ -1,8 +1,10 @@
 /** The folder of one measurement: frozen copies of a built checkout, and every result so far, so that it can resume. */
+import { execFileSync } from "node:child_process";
 import {
   cpSync,
   existsSync,
   mkdirSync,
+  mkdtempSync,
   readdirSync,
   readFileSync,
   realpathSync,
@@ -11,6 +13,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
+import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { replaceFile } from "../../../src/bundle/code-cache.ts";
 
@@ -62,6 +65,39 @@ export class WorkFolder {
     this.#installRecorder();
     this.write(FROZEN, { commit });
     return commit;
+  }
+
+  /**
+   * Like `freeze`, for a commit of the checkout in `root`, whose installed packages build it. Throws if the folder has
+   * the builds of another commit.
+   */
+  freezeCommit(root: string, revision: string): string {
+    const git = (...args: string[]): string => execFileSync("git", ["-C", root, ...args], { stdio: "pipe" }).toString();
+    let commit: string;
+    try {
+      commit = git("rev-parse", "--verify", "--end-of-options", `${revision}^{commit}`).trim();
+    } catch {
+      throw new Error(`--from: ${revision} is neither a folder nor a commit`);
+    }
+    const frozen = this.read<{ commit: string }>(FROZEN)?.commit;
+    if (frozen === commit) return commit;
+    if (frozen !== undefined) throw new Error(`${this.path} has the build of ${frozen}: choose another --work`);
+    const checkout = mkdtempSync(join(tmpdir(), "faultline-gate-"));
+    try {
+      const archive = join(checkout, "commit.tar");
+      git("archive", `--output=${archive}`, commit, ...PACKAGE_FILES.filter((name) => name !== "dist"));
+      execFileSync("tar", ["-xf", archive], { cwd: checkout });
+      // The bundler records the real paths of packages, so a link will not do.
+      cpSync(realpathSync(join(root, "node_modules")), join(checkout, "node_modules"), {
+        recursive: true,
+        verbatimSymlinks: true,
+      });
+      execFileSync("npm", ["run", "--silent", "build"], { cwd: checkout, stdio: ["ignore", 2, 2] });
+      writeFileSync(join(checkout, "dist/src/commit.txt"), `${commit}\n`);
+      return this.freeze(checkout);
+    } finally {
+      rmSync(checkout, { recursive: true, force: true });
+    }
   }
 
   /** Null if the result has not been stored. */
