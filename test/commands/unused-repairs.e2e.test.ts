@@ -52,6 +52,8 @@ nightlyTest("the named duration makes a leader that was cut off truncate its log
 });
 
 nightlyTest("a run whose members log only warnings says nothing about repairs", async (t) => {
-  const { verdict } = await pass(t, planWith("partition: { isolate: leader }, duration: 200ms", 2), ["logLevel=warn"]);
+  const { verdict } = await pass(t, planWith("partition: { isolate: leader }, duration: 200ms", 2), [
+    "flags.log-level=warn",
+  ]);
   assert.equal(verdict.unusedRepairs, undefined);
 });
