@@ -6,8 +6,9 @@ import { OPERATIONS, type OperationClass } from "../../harness/model/operations.
 import { type ClassSummary, type Samples, workloadEntries } from "../../harness/model/samples.ts";
 import { classOfReads, type Verdict } from "../../harness/model/verdict.ts";
 import type { Fact, ResultSection, TextBlock } from "../../harness/report/document/result.ts";
-import { classIn, intervalDetails, type LabelledRow, withSides } from "../../harness/report/run/intervals.ts";
-import { classesOf, errorRate, requestRow, tableOf } from "../../harness/report/run/periods.ts";
+import { classIn, intervalDetails, type LabelledRow, withGroups } from "../../harness/report/run/intervals.ts";
+import { classesOf, requestRow, tableOf } from "../../harness/report/run/periods.ts";
+import { faultPeriodsOf } from "../../harness/report/service/periods.ts";
 import { APP_TABLE_LEGEND, appTables } from "../../harness/report/text/app-table.ts";
 import { comparisonTexts } from "../../harness/report/text/comparison.ts";
 import { environmentRemarks } from "../../harness/report/text/environment.ts";
@@ -15,7 +16,14 @@ import { episodeValues, healText } from "../../harness/report/text/episodes.ts";
 import { restoreCostText } from "../../harness/report/text/event.ts";
 import { electionsText } from "../../harness/report/text/impact/failovers.ts";
 import { impactFacts, impactsOf } from "../../harness/report/text/impact/impacts.ts";
-import { type Cell, indicativeText, latencyCell, legendFor, sharedTail } from "../../harness/report/text/indicative.ts";
+import {
+  type Cell,
+  errorsCell,
+  indicativeText,
+  latencyCell,
+  legendFor,
+  sharedTail,
+} from "../../harness/report/text/indicative.ts";
 import { limitsIn, limitText, rateText } from "../../harness/report/text/limit.ts";
 import { readsName } from "../../harness/report/text/measured/service.ts";
 import { worstPlaceTexts } from "../../harness/report/text/places.ts";
@@ -42,7 +50,8 @@ export function detailSections(samples: Samples, verdict: Verdict): readonly Res
     ...named("build", [labelledBuildText(samples.environment)]),
   ];
   const limit = limitText(limitsIn(samples, samples.stretches ?? []));
-  return [[...intervalBlocks(samples), limit], workloadBlocks(samples), appBlocks(samples), [{ facts }]].map(
+  const labelled = withGroups(samples.stretches ?? [], faultPeriodsOf(samples, verdict));
+  return [[...intervalBlocks(labelled, samples), limit], workloadBlocks(labelled), appBlocks(samples), [{ facts }]].map(
     (blocks) => ({
       only: ["terminal"],
       verbose: true,
@@ -56,22 +65,22 @@ export function named(name: string, texts: readonly (string | null)[]): readonly
   return texts.filter((text) => text !== null).map((text) => [name, text]);
 }
 
-function intervalBlocks(samples: Samples): readonly TextBlock[] {
+function intervalBlocks(labelled: readonly LabelledRow[], samples: Samples): readonly TextBlock[] {
   const { stretches: intervals = [] } = samples;
   const classes = classesOf(intervals);
   if (classes.length === 0) return [];
   const isWatched = intervals.some(({ watchDelivery }) => watchDelivery.count > 0);
   const columns = ["", ...classes.map((one) => OPERATIONS[one].label), ...(isWatched ? ["watch delivery"] : [])];
-  const rows = intervals
-    .flatMap(withSides)
-    .flatMap((row) => (row.classes.length + row.watchDelivery.count === 0 ? [] : rowsOf(row, classes, samples)));
+  const rows = labelled.flatMap((row) =>
+    row.classes.length + row.watchDelivery.count === 0 ? [] : rowsOf(row, classes, samples),
+  );
   return [{ columns, rows }, ...legendFor(rows)];
 }
 
 /** Lists, lease requests and handovers, which would be too many further columns for the table of the mix. */
-function workloadBlocks({ stretches = [] }: Samples): readonly TextBlock[] {
+function workloadBlocks(labelled: readonly LabelledRow[]): readonly TextBlock[] {
   const { columns, periods } = tableOf(
-    stretches.flatMap(withSides).map((row) => ({
+    labelled.map((row) => ({
       name: row.label,
       rows: workloadEntries(row).map(([name, summary]) => requestRow(`  ${name}`, summary, row.hasFaults)),
     })),
@@ -119,7 +128,7 @@ function rowsOf(row: LabelledRow, classes: readonly OperationClass[], samples: S
     ...(cpu === null ? [] : [line(`  server CPU per request: ${formatMicros(cpu)}`, () => "")]),
     ...storeTexts(row).map((text) => line(`  ${text}`, () => "")),
     ...(loop === "closed" ? [] : quantiles),
-    ...(loop === "closed" || served.length === 0 ? [] : [line("  error rate", errorRate)]),
+    ...(loop === "closed" || served.length === 0 ? [] : [line("  error rate", errorsCell)]),
   ];
 }
 

@@ -4,17 +4,25 @@ import { sum } from "../../base/sum.ts";
 import { formatDuration, formatShare, NO_VALUE } from "../../harness/model/format.ts";
 import { OPERATIONS } from "../../harness/model/operations.ts";
 import { type CapacitySummary, hasSeveralHeals, type Samples } from "../../harness/model/samples.ts";
-import { SIDES } from "../../harness/model/sides.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
 import type { Fact, ResultSection, TextBlock } from "../../harness/report/document/result.ts";
 import { isBroken } from "../../harness/report/run/caveats.ts";
-import { type Period, periodTable } from "../../harness/report/run/periods.ts";
+import { DURING_FAULTS, highestText, type Period, periodTable } from "../../harness/report/run/periods.ts";
 import { checkText } from "../../harness/report/run/verdict-head.ts";
 import { comparisonTexts, onlyClassOf } from "../../harness/report/text/comparison.ts";
 import { healText } from "../../harness/report/text/episodes.ts";
 import { steepestGrowthTexts } from "../../harness/report/text/growth.ts";
 import { impactFacts } from "../../harness/report/text/impact/impacts.ts";
-import { DASH_SENTENCE, isMarked, isState, MARK, MARK_SENTENCE } from "../../harness/report/text/indicative.ts";
+import {
+  BOTH_MARKS_TEXT,
+  DASH_SENTENCE,
+  ERRORS_SENTENCE,
+  hasErrors,
+  isMarked,
+  isState,
+  MARK,
+  MARK_SENTENCE,
+} from "../../harness/report/text/indicative.ts";
 import { peakText } from "../../harness/report/text/limit.ts";
 import { comparesPeaks } from "../../harness/report/text/measured/read-cost.ts";
 import { worstPlaceTexts } from "../../harness/report/text/places.ts";
@@ -27,11 +35,11 @@ const FAULT_NAMES_MAX = 2;
 /** None after a violation or a crash, because the speed of a broken store would only distract. */
 export function summarySections(samples: Samples, verdict: Verdict): readonly ResultSection[] {
   if (isBroken(verdict)) return [];
-  const table = latencyBlocks(samples);
+  const table = latencyBlocks(samples, verdict);
   const faults = faultFacts(samples);
   const hit = table.length === 0 ? undefined : samples.overview?.sides?.find(({ name }) => name === "hit");
   const measures = [
-    // That a faulted member had errors and an outage is no news, and the table has the latencies of its side.
+    // That a faulted member had errors and an outage is no news, and the table has its latencies.
     ...(faults.length > 0 ? [] : (["outage", "errors"] as const)),
     // The line `slow` has the median of a member that is much slower still.
     ...(samples.slowMember === undefined ? (["p50"] as const) : []),
@@ -54,7 +62,9 @@ export function summarySections(samples: Samples, verdict: Verdict): readonly Re
   const checks = verdict.checks.filter(
     ({ verdict, subject }) => verdict === "valid" && (subject === "application" || !showsMix),
   );
-  return [checks.map(checkText), table, [{ facts }]].map((blocks) => ({
+  // A legend already parts the table from the facts.
+  const parts = table.length > 1 ? [[...table, { facts }]] : [table, [{ facts }]];
+  return [checks.map(checkText), ...parts].map((blocks) => ({
     only: ["terminal"],
     verbose: false,
     blocks,
@@ -65,37 +75,43 @@ function withMark(text: string, caveat: string | undefined): string {
   return caveat === undefined ? text : MARK + text;
 }
 
-function latencyBlocks(samples: Samples): readonly TextBlock[] {
-  const { columns, periods } = periodTable(samples);
-  const rows = briefRows(periods);
+function latencyBlocks(samples: Samples, verdict: Verdict): readonly TextBlock[] {
+  const { columns, periods } = periodTable(samples, verdict);
+  const rows = [...Map.groupBy(periods, ({ name }) => name)].flatMap(([name, parts]) => periodRows(name, parts));
   if (rows.length === 0) return [];
+  const cells = rows.flat();
+  const marks = [...(cells.some(hasErrors) ? [ERRORS_SENTENCE] : []), ...(cells.some(isMarked) ? [MARK_SENTENCE] : [])];
   const legend = [
-    ...(rows.flat().some(isMarked) ? [MARK_SENTENCE] : []),
-    ...(rows.flat().includes(NO_VALUE) ? [DASH_SENTENCE] : []),
-  ];
+    ...(marks.length > 1 ? [BOTH_MARKS_TEXT] : marks),
+    ...(cells.includes(NO_VALUE) ? [DASH_SENTENCE] : []),
+    highestText(periods) ?? [],
+  ].flat();
   return [{ columns: ["", { title: "request", kind: "name" }, ...columns], rows }, ...legend];
 }
 
 /**
- * The sentences under the verdict say what the hit members did not serve. If that leaves them a single row, it follows
- * those of the others.
+ * The parts of one period, each with its members below the period's name, because the two would not fit 80 columns side
+ * by side. The sentences under the verdict say what some members did not serve. If that leaves them a single row, it
+ * follows those of the others.
  */
-function briefRows(periods: readonly Period[]): Period["rows"] {
-  const [hit, others] = SIDES.map((name) => periods.find(({ side }) => side === name));
-  const [row, ...more] = hit?.rows.filter(([, first]) => !isState(first)) ?? [];
-  if (hit === undefined || others === undefined || row === undefined || more.length > 0)
-    return periods.flatMap(labelledRows);
-  return periods.flatMap((period) => {
-    if (period === hit) return [];
-    return period === others ? [...labelledRows(others), [`  ${hit.who}`, ...row]] : labelledRows(period);
+function periodRows(name: string, parts: readonly Period[]): Period["rows"] {
+  const valuesOf = ({ rows }: Period): Period["rows"] => rows.filter(([, first]) => !isState(first));
+  const isBrief = (part: Period): boolean =>
+    part !== parts.at(-1) && part.isDescribed === true && valuesOf(part).length === 1;
+  const shown = [
+    ...parts.filter((part) => !isBrief(part)),
+    ...parts.filter(isBrief).map((part) => ({ ...part, rows: valuesOf(part) })),
+  ];
+  // The names of faults can be of any length, so they get a line of their own.
+  const hasHeading = name !== DURING_FAULTS && parts.some(({ group }) => group !== undefined);
+  const rows = shown.flatMap(({ who, rows: own }, i) => {
+    const isNamed = i === 0 && !hasHeading;
+    const labels = [...(isNamed ? [name] : []), ...(who === undefined ? [] : [`  ${who}`])];
+    // A single row belongs beside its members, and not beside the period's name.
+    const padded = own.length < labels.length ? [[], ...own] : own;
+    return padded.map((row, line) => [labels[line] ?? "", ...row]);
   });
-}
-
-/** A side's label goes below the period's name, because the two would not fit 80 columns side by side. */
-function labelledRows({ name, who, rows }: Period): Period["rows"] {
-  const labels = who === undefined ? [name] : [name, `  ${who}`];
-  const length = Math.max(labels.length, rows.length);
-  return Array.from({ length }, (_, i) => [labels[i] ?? "", ...(rows[i] ?? [])]);
+  return hasHeading ? [[{ text: name, spansRow: true }], ...rows] : rows;
 }
 
 function capacityFacts(samples: Samples): readonly Fact[] {

@@ -76,7 +76,12 @@ function headLines({ terminal = {} }: ResultDocument, head: Head, width: number,
       ...(text === null ? [] : hanging(`  ${statusPrefix(status)}`, text, width)),
       ...detailLines(details, width),
     ]),
-    ...[...head.proof, ...head.measured, ...head.waivers, ...caveatLines(head, !verbose && !terminal.lacksVerbose)]
+    ...[
+      ...head.proof,
+      ...(head.isNextFirst ? [] : head.measured),
+      ...head.waivers,
+      ...caveatLines(head, !verbose && !terminal.lacksVerbose),
+    ]
       .flatMap((block) => blockLines(block, width - 2, ""))
       .map((line) => `  ${line}`.trimEnd()),
     ...head.warnings.flatMap((text) => hanging(`  ${paint("WARNING", COLOURS.WARNING)}  `, text, width)),
@@ -92,7 +97,7 @@ function caveatLines({ caveat, report }: Head, offersVerbose: boolean): readonly
 /** The next steps, then paths and commands. Those stay on one line each, because scripts read them. */
 function footerLines(
   { terminal, command }: ResultDocument,
-  { next, report, notedWaivers }: Head,
+  { next, report, notedWaivers, measured, isNextFirst }: Head,
   width: number,
 ): readonly string[] {
   const places = [
@@ -112,6 +117,9 @@ function footerLines(
         ? []
         : step.command.split("\n").map((line) => `${" ".repeat(nameWidth)}  ${line}`)),
     ]),
+    ...(isNextFirst ? measured : []).flatMap((text, i) =>
+      hanging((i === 0 ? "measured" : "").padEnd(nameWidth), text, width),
+    ),
     ...places.map(([name, value]) => alignLeft(name, nameWidth) + styled(value).text),
   ];
 }

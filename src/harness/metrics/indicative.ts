@@ -68,12 +68,14 @@ export function withIndicative(
     watchDelivery: mark(watchDelivery),
     ...(wasSaturated && watchLag && { watchLag: mark(watchLag) }),
   });
-  const { places, sides } = summary;
+  const { places, sides, memberSides, memberWatches } = summary;
   return {
     ...markRequests(summary),
     startLag,
     ...(places === undefined ? {} : { places: places.map(markRequests) }),
     ...(sides && { sides: sides.map((side) => ({ ...markRequests(side), ...markWatches(side) })) }),
+    ...(memberSides && { memberSides: memberSides.map(markRequests) }),
+    ...(memberWatches && { memberWatches: memberWatches.map((one) => ({ ...one, delivery: mark(one.delivery) })) }),
     ...markWatches(summary),
   };
 }

@@ -6,7 +6,7 @@ import { isSliceEvent, type RunEvent } from "../model/events.ts";
 import { RELIST } from "../model/metric.ts";
 import type { Phase } from "../model/plan.ts";
 import type { Condition } from "../model/samples.ts";
-import type { Split } from "../model/sides.ts";
+import type { Side, Split } from "../model/sides.ts";
 import { SplitTracker } from "./splits.ts";
 
 /** A nemesis names each of its faults. Those beyond this number share one name, and so their metrics. */
@@ -275,6 +275,11 @@ export function conditionOf(
 
 export function isHitIn({ split, isAllHit }: Interval, member: string): boolean {
   return split === undefined ? isAllHit === true : split.hit.includes(member);
+}
+
+/** Unlike `sideOf`, it also covers the faults that hit all members or none. */
+export function sideIn(interval: Interval, member: string): Side {
+  return isHitIn(interval, member) ? "hit" : "others";
 }
 
 export function isWithin(atNs: number, { startNs, endNs }: Span): boolean {

@@ -35,7 +35,7 @@ export class Periods {
   readonly intervals: readonly Interval[];
   /**
    * For each interval, the start of the first one that no summary tells apart from it. Such a group shares its tallies,
-   * so a fault that repeats needs no more of them than one that does not.
+   * so a fault that repeats needs no more of them than one for each set of members that it hits.
    */
   readonly groups: readonly number[];
 
@@ -93,10 +93,10 @@ function lostTime(timed: readonly TimedPhase[], events: readonly RunEvent[]): re
 function groupsOf(intervals: readonly Interval[], events: readonly RunEvent[]): readonly number[] {
   const lastHealNs = events.findLast(({ kind }) => kind === "fault-healed")?.atNs ?? Infinity;
   const firstStarts = new Map<string, number>();
-  return intervals.map(({ phase, name, startNs, split }) => {
+  return intervals.map(({ phase, name, startNs, split, isAllHit }) => {
     // Slices are compared one by one, and the window `after` begins at the last heal.
     if (phase.slices !== undefined || startNs >= lastHealNs) return startNs;
-    return getOrAdd(firstStarts, `${name} ${phase.name} ${split !== undefined}`, () => startNs);
+    return getOrAdd(firstStarts, `${name} ${phase.name} ${split?.hit.toSorted() ?? isAllHit}`, () => startNs);
   });
 }
 

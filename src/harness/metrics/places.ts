@@ -4,11 +4,17 @@ import { getOrAdd } from "../../base/get-or-add.ts";
 import { sum } from "../../base/sum.ts";
 import type { OperationClass } from "../model/operations.ts";
 import { memberCount, memberNames, type Plan } from "../model/plan.ts";
-import { hasMeasuredRequests, type OutageSubject, type PlaceSummary, type SideSummary } from "../model/samples.ts";
-import type { Side } from "../model/sides.ts";
+import {
+  hasMeasuredRequests,
+  type MemberSide,
+  type OutageSubject,
+  type PlaceSummary,
+  type SideSummary,
+} from "../model/samples.ts";
+import { SIDES, type Side } from "../model/sides.ts";
 import { siteOf } from "../model/topology.ts";
 import { IntervalTallies } from "./interval-tallies.ts";
-import type { Interval, Span } from "./intervals.ts";
+import { type Interval, lengthOf, type Span, sideIn } from "./intervals.ts";
 import { requestOutagesOf } from "./outages.ts";
 import type { Division, LoadedTime } from "./periods.ts";
 import type { ReceivedEvents } from "./received-events.ts";
@@ -65,6 +71,20 @@ export class Place extends IntervalTallies {
       ...summaries,
       ...requestOutagesOf(this.acknowledged.gapsIn(open, loaded, untilHeal)),
     };
+  }
+
+  /** A member's requests on each side of the faults. Empty for a site, and for a member that kept to one side. */
+  summariesBySide(
+    intervals: readonly Interval[],
+    division: Division,
+    percentiles: readonly number[],
+  ): readonly MemberSide[] {
+    const bySide = Map.groupBy(intervals, (interval) => sideIn(interval, this.name));
+    if (bySide.size < SIDES.length || !this.members.includes(this.name)) return [];
+    return [...bySide].flatMap(([side, own]) => {
+      const summary = this.summary(own, division, percentiles);
+      return summary === null ? [] : { ...summary, side, durationNs: lengthOf(own) };
+    });
   }
 
   /** The longest outage of a class that overlaps any of the spans; null if there is none. */

@@ -16,6 +16,7 @@ import { forEachFanOut } from "./fan-outs.ts";
 import { HealthyTime } from "./healthy.ts";
 import type { Span } from "./intervals.ts";
 import { LeaseTallies } from "./lease-tallies.ts";
+import { MemberWatches } from "./member-watches.ts";
 import { obstaclesOf } from "./obstacles.ts";
 import { Periods } from "./periods.ts";
 import type { RecentPuts } from "./puts.ts";
@@ -80,6 +81,7 @@ export class RunTallies {
   readonly series: SeriesTallies = new SeriesTallies();
   readonly timeline: TimelineTallies = new TimelineTallies();
   readonly watcherWaits: LongWaits = new LongWaits();
+  readonly memberWatches: MemberWatches = new MemberWatches();
   readonly successes: SuccessCounts = new SuccessCounts();
   readonly recovery: Recovery = new Recovery();
   readonly failedFailovers: FailedFailovers = new FailedFailovers();
@@ -103,6 +105,7 @@ export class RunTallies {
     const throttled = new SpanSet(run.throttled ?? []);
     this.named.cover(periods, stalled, throttled);
     this.healthy.cover(this.healthyTimeIn(periods, run), stalled, throttled);
+    this.memberWatches.cover(periods);
     this.series.cover(periods.charted);
     this.timeline.cover(periods.measured);
     const obstacles = obstaclesOf(this.settings.members ?? [], run.events);
@@ -148,6 +151,7 @@ export class RunTallies {
       const put = puts.behind(events, row);
       const member = events.texts.members.text(events.member.get(row));
       this.timeline.addDeliveries(member, timesNs, put);
+      this.memberWatches.addDeliveries(member, timesNs, put);
       if (put === null) return;
       this.named.addDeliveries(put, member, timesNs);
       this.healthy.addDeliveries(put, member, timesNs);

@@ -60,7 +60,7 @@ export class SamplesAccumulator {
   constructor(settings: SamplesSettings) {
     this.#tallies = new RunTallies(settings);
     this.#puts = new RecentPuts(settings.phases, settings.granularityNs);
-    this.#watchLag = new WatchLag(settings, this.#tallies.timeline, this.#tallies.watcherWaits);
+    this.#watchLag = new WatchLag(this.#tallies);
   }
 
   add(segment: MeasuredSegment): void {

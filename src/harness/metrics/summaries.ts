@@ -82,6 +82,8 @@ interface SummaryOptions {
   /** Of the members' memory. Default: those of `RunFacts.cpu`. */
   readonly readings?: readonly MemoryReading[];
   readonly byPlace?: true;
+  /** Set if the spans are all intervals of this name, and have faults. */
+  readonly name?: string;
   /** Where the intervals were counted. Default: among the named ones. */
   readonly tallies?: DivisionTallies;
   readonly division?: Division;
@@ -245,9 +247,21 @@ class Summarizer {
         ...(this.#tallies.settings.plannedIntervals?.includes(name) === false && { isUnplanned: true }),
         ...(disabled.length > 0 && { disabled }),
         ...whileAbleIn(spans, { timeline, disabled: this.#disabled, failoverNs }),
-        ...this.#summarize(spans, { byPlace: true }),
+        ...this.#summarize(spans, { byPlace: true, ...(faults.length > 0 && { name }) }),
       };
     });
+  }
+
+  /** What the places of the intervals of one name do not tell about their members. */
+  #ofMembers(name: string, spans: readonly Interval[]): Pick<IntervalSummary, "memberSides" | "memberWatches"> {
+    const { named, memberWatches: watches } = this.#tallies;
+    const memberSides = [...named.places.values()].flatMap((place) =>
+      place.summariesBySide(spans, this.#periods, this.#percentiles),
+    );
+    return {
+      ...(memberSides.length > 0 && { memberSides }),
+      memberWatches: watches.summaries(name, this.#percentiles),
+    };
   }
 
   #overview(): Overview {
@@ -259,11 +273,8 @@ class Summarizer {
     const byCondition = (conditions.some((name) => name !== "healthy") ? [...new Set(conditions)] : []).map((name) => {
       return [name, this.#summarize(intervals.filter((_, i) => conditions[i] === name))] as const;
     });
-    const unsplit = intervals.filter(({ faults, split }) => faults.length > 0 && split === undefined);
-    const isMixed = unsplit.length > 0 && intervals.some(({ split }) => split !== undefined);
     return {
       loop,
-      ...(isMixed && { faultsWithoutSides: this.#summarize(unsplit) }),
       ...(byCondition.length === 0 ? {} : { conditions: Object.fromEntries(byCondition) }),
       phases: phasesIn(this.#periods.charted).map(({ name }) => name),
       ...this.#summarize(intervals),
@@ -341,6 +352,7 @@ class Summarizer {
       ...tally.summariesIn(spans, percentiles, throttling),
       ...(byPlace.length === 0 ? {} : { places: byPlace }),
       ...(sides.length === 0 ? {} : { sides }),
+      ...(options.name !== undefined && this.#ofMembers(options.name, spans)),
       ...tally.watchSummaryIn(spans, percentiles),
       serverCpuMicrosPerOperation: perOperation(cpu?.serverMicros, tally),
       clientCpuMicrosPerOperation: perOperation(cpu?.clientMicros, tally),

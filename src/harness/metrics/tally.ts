@@ -126,6 +126,7 @@ export class Tally {
   summary(spanNs: number, percentiles: readonly number[], isInFaults = false): RequestSummary {
     const { ok, failed, unknown, timeouts, dropped, backpressure, latency } = this;
     const rateOf = (count: number): number => (spanNs > 0 ? count / (spanNs / 1e9) : 0);
+    const isUnavailable = this.service.isUnavailable(ok, failed + unknown);
     return {
       ok,
       failed,
@@ -138,7 +139,8 @@ export class Tally {
       ...(isInFaults && {
         inFaults: {
           okPerSecond: rateOf(ok + this.rejoining),
-          isUnavailable: this.service.isUnavailable(ok, failed + unknown),
+          isUnavailable,
+          ...(!isUnavailable && !this.service.hasServed && { isUnproven: true }),
         },
       }),
       latency: this.#latencies.summary(percentiles),

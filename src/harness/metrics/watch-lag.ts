@@ -13,9 +13,7 @@ import type { RunEvent } from "../model/events.ts";
 import type { WatcherRecord, WatchSelection } from "../model/history.ts";
 import { type AcknowledgedPut, Backlog } from "./backlog.ts";
 import { isWithin, type Span } from "./intervals.ts";
-import type { SamplesSettings } from "./run-tallies.ts";
-import type { TimelineTallies } from "./timeline.ts";
-import type { LongWaits } from "./watcher-lags.ts";
+import type { RunTallies } from "./run-tallies.ts";
 
 interface WatchedSegment {
   readonly watchEvents: WatchEvents;
@@ -48,8 +46,7 @@ interface WatcherState {
 }
 
 export class WatchLag {
-  readonly #timeline: TimelineTallies;
-  readonly #waits: LongWaits;
+  readonly #tallies: RunTallies;
   readonly #watcherCount: number;
   readonly #phases: ReadonlySet<string>;
   readonly #watchers = new Map<number, WatcherState>();
@@ -58,9 +55,9 @@ export class WatchLag {
   #pending: KeyedPut[] = [];
   #restores = 0;
 
-  constructor({ phases, watcherCount = 0 }: SamplesSettings, timeline: TimelineTallies, waits: LongWaits) {
-    this.#waits = waits;
-    this.#timeline = timeline;
+  constructor(tallies: RunTallies) {
+    const { phases, watcherCount = 0 } = tallies.settings;
+    this.#tallies = tallies;
     this.#watcherCount = watcherCount;
     this.#phases = new Set(phases.filter(({ loop }) => loop.kind === "open").map(({ name }) => name));
   }
@@ -163,8 +160,11 @@ export class WatchLag {
     const { backlog, member, seenRevision, countedNs } = watcher;
     if (endNs <= countedNs) return;
     const acknowledgedNs = backlog.oldestAfter(seenRevision);
-    this.#timeline.addWait(member, { startNs: countedNs, endNs }, acknowledgedNs);
-    this.#waits.add(member, acknowledgedNs, endNs, watcher.attachedNs);
+    const { timeline, watcherWaits, memberWatches } = this.#tallies;
+    const wait = { startNs: countedNs, endNs };
+    timeline.addWait(member, wait, acknowledgedNs);
+    watcherWaits.add(member, acknowledgedNs, endNs, watcher.attachedNs);
+    memberWatches.addWait(member, wait, Math.max(acknowledgedNs, watcher.attachedNs));
     watcher.countedNs = endNs;
   }
 }

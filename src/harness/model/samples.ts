@@ -38,6 +38,8 @@ export interface LatencySummary {
   readonly outsideStalls?: { readonly count: number; readonly latenciesNs: Readonly<Record<string, number | null>> };
 }
 
+export const NO_LATENCY: LatencySummary = { count: 0, p50Ns: null, p99Ns: null, p999Ns: null, maxNs: null };
+
 export interface RequestSummary {
   readonly ok: number;
   readonly failed: number;
@@ -63,6 +65,8 @@ export interface RequestSummary {
     readonly okPerSecond: number;
     /** Whether the requests failed or waited for the heal. Their latencies then measure the fault or the deadline. */
     readonly isUnavailable: boolean;
+    /** Set if the requests show neither that nor any service, because all were near the faults' ends. */
+    readonly isUnproven?: true;
   };
   readonly latency: LatencySummary;
   /**
@@ -193,6 +197,10 @@ export interface IntervalSummary extends WorkloadSummaries, RequestOutages {
   readonly places?: readonly PlaceSummary[];
   /** Both sides, over the time in which faults hit only some members. Absent without such time, and up to 0.4.0. */
   readonly sides?: readonly SideSummary[];
+  /** Each side of each member that a repeating fault hit only at times. Absent if there is none. */
+  readonly memberSides?: readonly MemberSide[];
+  /** The members that delivered or owed watch events. Only in a named interval with faults, and not up to 0.10.0. */
+  readonly memberWatches?: readonly MemberWatch[];
 }
 
 /** The measurements of a set of requests. */
@@ -205,6 +213,30 @@ export type RequestMeasurements = Pick<
 export interface PlaceSummary extends RequestMeasurements {
   readonly name: string;
   readonly members: readonly string[];
+}
+
+/** The requests to one member during the time that it was on one side. */
+export interface MemberSide extends PlaceSummary {
+  readonly side: Side;
+  readonly durationNs: number;
+}
+
+/**
+ * `served`: something arrived while the faults were in place. `stopped`: nothing did, although the member was asked, or
+ * owed events. `unproven`: neither is known.
+ */
+export const SERVICE_STATES = ["served", "stopped", "unproven"] as const;
+export type ServiceState = (typeof SERVICE_STATES)[number];
+
+/** The watchers of one member, on one side. A fault without sides hits all members or none. */
+export interface MemberWatch {
+  readonly member: string;
+  readonly side: Side;
+  readonly state: ServiceState;
+  /** Covers the puts that any member acknowledged while the faults were in place. */
+  readonly delivery: LatencySummary;
+  /** The highest age of an acknowledged put that one of the plan's watchers lacked; 0 if that was under 100 ms. */
+  readonly behindNs: number;
 }
 
 /** One side of the faults. If they hit different members in turn, both sides list those among their `members`. */
@@ -372,8 +404,6 @@ export interface Overview extends IntervalSummary {
   readonly faultOutages: readonly (Outage & { readonly fault: string })[];
   /** The same intervals by condition. Absent without faults, and in runs of earlier versions. */
   readonly conditions?: Readonly<Partial<Record<Condition, IntervalSummary>>>;
-  /** The time in faults that `sides` leaves out, since all members or none were hit. Absent unless both exist. */
-  readonly faultsWithoutSides?: IntervalSummary;
 }
 
 /** Before the first fault, while any is active, and while none is active any more. */

@@ -7,10 +7,9 @@ import { isRunning } from "../../../src/harness/host/pid.ts";
 import { readRegistry } from "../../../src/harness/host/pid-registry.ts";
 import { KILLED } from "../../../src/harness/model/doubts.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
-import { STALENESS_COLUMN } from "../../../src/harness/report/run/periods.ts";
+import { periodTable, STALENESS_COLUMN } from "../../../src/harness/report/run/periods.ts";
 import { eventText } from "../../../src/harness/report/text/event.ts";
 import { measuredSentences } from "../../../src/harness/report/text/measured/sentences.ts";
-import { hitName, sideLabel } from "../../../src/harness/report/text/sides.ts";
 import { readEvents, readPlan, readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { eventually, whyUnavailable } from "../../support/etcd-server.ts";
 import { faultline, STALE_PLAN, Workspace } from "../../support/faultline.ts";
@@ -98,12 +97,16 @@ thresholds:
     const both = samples.overview.sides;
     assert.deepEqual(both.find(({ name }) => name === "hit").members, [member]);
     assert.ok(verdict.sideStaleness.some(({ side, stale }) => side === "hit" && stale > 0));
-    const service = measuredSentences(samples, verdict).find((text) => text.includes(hitName(both, 1)));
+    const parts = periodTable(samples, verdict).periods.filter(({ group }) => group !== undefined);
+    assert.deepEqual(
+      parts[0].group.members.map((one) => one.member),
+      [member],
+    );
     const page = readFileSync(join(run, "report.html"), "utf8");
     assert.match(page, /<figure [^>]*id="[^"]*watch-lag/);
     const summary = readFileSync(markdown, "utf8");
     for (const output of [stdout, page, summary])
-      assertShows(output, sideLabel("hit", both), sideLabel("others", both), service);
+      assertShows(output, ...parts.map(({ who }) => who), ...measuredSentences(samples, verdict));
     for (const output of [page, summary]) assertShows(output, STALENESS_COLUMN);
 
     const { sides, places } = samples.stretches.find(({ faults }) => faults.length > 0);

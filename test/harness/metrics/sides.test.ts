@@ -1,6 +1,7 @@
 /** Holds the two sides of a fault, and the outputs that show them, against a history whose values are known. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { sum } from "../../../src/base/sum.ts";
 import { summarySections } from "../../../src/commands/run/summary.ts";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { disturbancesOf } from "../../../src/harness/bench/read-modes/disturbance.ts";
@@ -17,6 +18,7 @@ import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { periodsOf, periodTable, periodTitle } from "../../../src/harness/report/run/periods.ts";
 import { watchPlots } from "../../../src/harness/report/run/request-plots.ts";
+import { faultPeriodsOf } from "../../../src/harness/report/service/periods.ts";
 import { measuredSentences } from "../../../src/harness/report/text/measured/sentences.ts";
 import { checkSettingsOf } from "../../../src/harness/run/evaluate/check-settings.ts";
 import { thresholdEvidence } from "../../../src/harness/run/evaluate/gate.ts";
@@ -86,7 +88,7 @@ function measure(
     sideStaleness: checked.sideStaleness,
   };
   const values = new Map(metricsOf(samples, verdict).map(({ name, value }) => [name, value]));
-  return { samples, verdict, values, titles: periodsOf(samples).map(periodTitle).slice(1) };
+  return { samples, verdict, values, titles: periodsOf(samples, verdict).map(periodTitle).slice(1) };
 }
 
 function assertValues({ values }, truths: Readonly<Record<string, number>>): void {
@@ -239,8 +241,7 @@ test("overlapping faults hit the members of both, and a fault on all members hid
     "put@hit.run.outage": 8 * SECOND,
     "watch@others.run.max": 5 * MS,
   });
-  assert.equal(run.titles.at(-1), "other faults, all members");
-  assert.equal(run.samples.overview.faultsWithoutSides.durationNs, 13 * SECOND);
+  assert.equal(run.titles.at(-1), "all faults, pooled");
 });
 
 slowTest(
@@ -314,7 +315,7 @@ test("the hit side gets no credit for what it served before the fault was in pla
   });
 });
 
-slowTest("faults that hit all members or none have one row, and a threshold on a side cannot pass", () => {
+slowTest("faults that hit all members or none have no sides, and a threshold on a side cannot pass", () => {
   const removed = [{ atNs: SECOND, kind: "member-removed", member: "n3" }];
   for (const run of [
     measure([["cut", MEMBERS, 10, 18]]),
@@ -322,7 +323,7 @@ slowTest("faults that hit all members or none have one row, and a threshold on a
     measure([...ONCE, ["kill", ["n1", "n3"], 10, 18]]),
     measure([["cut", ["n1", "n2"], 10, 18]], { otherEvents: removed }),
   ]) {
-    assert.deepEqual(run.titles, ["during faults"]);
+    assert.ok(!run.titles.some((title) => /hit|others/.test(title)), run.titles.join());
     const [{ verdict, reason }] = resultsOf(run, ["put@others.run.errors < 1%"]);
     assert.equal(verdict, "inconclusive");
     assert.match(reason, /hit all members or none/);
@@ -330,7 +331,7 @@ slowTest("faults that hit all members or none have one row, and a threshold on a
 });
 
 slowTest(
-  "epochs give the same metrics, every request is in one part of the table, and pooled metrics stay the same",
+  "epochs give the same metrics, every request is in one group of members, and pooled metrics stay the same",
   () => {
     const cuts: readonly Cut[] = [["cut", [], 2, 4], ...TWICE, ["kill", ["n1"], 32, 37], ["cut", MEMBERS, 45, 48]];
     const whole = measure(cuts);
@@ -338,11 +339,15 @@ slowTest(
     assert.deepEqual(inEpochs.values, whole.values);
     assert.deepEqual(inEpochs.samples.overview, whole.samples.overview);
 
-    const { sides, faultsWithoutSides, conditions } = whole.samples.overview;
-    const [hit, others] = sides;
-    const shown = hit.requests.ok + others.requests.ok + faultsWithoutSides.requests.ok;
-    // The exception is what n3 got in the two seconds after its heal.
-    assert.equal(shown + 2 * 60, conditions.faults.requests.ok);
+    const [periods, periodsInEpochs] = [whole, inEpochs].map(({ samples, verdict }) =>
+      faultPeriodsOf(samples, verdict),
+    );
+    const served = (all) =>
+      all.map(({ groups }) => groups.map(({ members }) => members.map(({ services }) => services)));
+    assert.deepEqual(served(periodsInEpochs), served(periods));
+    const members = periods.flatMap(({ groups }) => groups.flatMap((group) => group.members));
+    const classes = members.flatMap(({ requests }) => requests.classes);
+    assert.equal(sum(classes.map(({ ok }) => ok)), whole.samples.overview.conditions.faults.requests.ok);
 
     const withoutSides = measure(cuts, { settings: { ...samplesSettingsOf(PLAN), members: [] } });
     assert.deepEqual(new Map([...whole.values].filter(([name]) => !/@(hit|others)/.test(name))), withoutSides.values);
@@ -387,13 +392,13 @@ test("the terminal shows who kept serving, how fast and how stale", () => {
   assert.match(text, /^during faults linearizable get 40 .* 0 %\n the others .*\n put .*\n watch delivery 5.00 ms/m);
   assert.match(
     text.replaceAll("\n", ""),
-    /During cut, n2 \(hit by the fault\) served no linearizable reads, writes or watch events, but still served serializable reads \(up to 7.95 s stale\); the others served, apart from a pause\./,
+    /During cut, n2 \(hit by the fault\) served no linearizable reads, writes or watch events, but still served serializable reads \(up to 7.95 s stale\); the others kept serving\./,
   );
 });
 
 /** The first cell of each row of the first period with faults: both read modes, puts and watches. */
-function ratesOf({ samples }): readonly string[] {
-  const { rows } = periodTable(samples).periods.find(({ name }) => name === "during faults");
+function ratesOf({ samples, verdict }): readonly string[] {
+  const { rows } = periodTable(samples, verdict).periods.find(({ name }) => name === "during faults");
   return rows.map(([, rate]) => rate.text ?? rate);
 }
 
@@ -415,19 +420,21 @@ for (const [how, cuts] of Object.entries(CUT_OFF))
     const [linearizable, serializable, ...others] = ratesOf(
       measure(cuts, { lengthNs: 8 * SECOND, epochNs: 8 * SECOND }),
     );
-    assert.deepEqual([linearizable, ...others], ["unavailable", "unavailable", "silent until the heal"]);
+    // While all members are cut off, none acknowledges a put, so none owes an event.
+    const watch = cuts[0][1].length < MEMBERS.length ? ["silent"] : [];
+    assert.deepEqual([linearizable, ...others], ["unavailable", "unavailable", ...watch]);
     assert.equal(Math.round(Number(serializable)), 20 * cuts[0][1].length);
   });
 
 test("a fault without sides can make a row unavailable too", () => {
   const run = measure([["cut", MEMBERS, 2, 3]], { lengthNs: 4 * SECOND, epochNs: 4 * SECOND });
-  assert.deepEqual(ratesOf(run), ["unavailable", "60", "unavailable", "silent until the heal"]);
+  assert.deepEqual(ratesOf(run), ["unavailable", "60", "unavailable"]);
 });
 
-test("a row that served in one fault of two has the rate of the requests that its other columns count", () => {
+test("a row that served in one occurrence of two has the rate of the requests that its other columns count", () => {
   const cuts = [
     ["cut", ["n2"], 1, 2],
-    ["nemesis", ["n2"], 3, 4],
+    ["cut", ["n2"], 3, 4, { placed: 3, back: 3 }],
   ];
   const run = measure(cuts, { lengthNs: 5 * SECOND, epochNs: 5 * SECOND });
   assert.deepEqual(ratesOf(run), ["20", "20", "20", ""]);
@@ -436,8 +443,15 @@ test("a row that served in one fault of two has the rate of the requests that it
 
 test("the table has the highest percentile that its rows support", () => {
   // The hit member serves 160 reads.
-  assert.deepEqual(periodTable(PARTITIONED.samples).columns, ["ok/s", "p50", "p90", "max", "errors"]);
-  const tailOf = (lengthNs) => periodTable(measure([], { lengthNs, epochNs: lengthNs }).samples).columns[2];
+  assert.deepEqual(periodTable(PARTITIONED.samples, PARTITIONED.verdict).columns, [
+    "ok/s",
+    "p50",
+    "p90",
+    "max",
+    "errors",
+  ]);
+  const tailOf = (lengthNs) =>
+    periodTable(measure([], { lengthNs, epochNs: lengthNs }).samples, verdictOf({})).columns[2];
   assert.deepEqual([SECOND / 2, 4 * SECOND, 17 * SECOND].map(tailOf), ["max", "p95", "p99"]);
 });
 
@@ -455,7 +469,10 @@ slowTest("but it names a hit member that is slow outside the faults too", () => 
     load: { unsent: 0 },
   });
   const text = JSON.stringify(summarySections(samples, verdictOf({})));
-  assert.match(text, /"worst","The median put latency through west was 50.\d ms outside faults, against 8.0\d ms/);
+  assert.match(
+    text,
+    /"worst","The median put latency through west was 50.\d ms outside faults and recovery, against 8.0\d ms/,
+  );
 });
 
 test("a lower bound has its own doubt", () => {
@@ -481,15 +498,9 @@ test("a bridge hits the members that lose a link, and a partition only the isola
   assert.deepEqual(hitBy({ n1: ["n2"], n3: ["n2"] }), ["n2"]);
 });
 
-test("events that were on their way when all members stopped are not shown as deliveries", () => {
-  const run = measure([["cut", MEMBERS, 2, 3]], { lengthNs: 4 * SECOND, epochNs: 4 * SECOND });
-  run.samples.overview.conditions.faults.isWatchSilent = undefined;
-  assert.equal(ratesOf(run).at(-1), "no events");
-});
-
 test("a side that served no serializable read has no staleness", () => {
   const { samples, verdict } = measure([["cut", ["n2"], 2, 3]], { lengthNs: 4 * SECOND, epochNs: 4 * SECOND });
-  const [hit] = samples.stretches.find(({ name }) => name === "cut").sides;
+  const hit = samples.stretches.find(({ name }) => name === "cut").places.find(({ name }) => name === "n2");
   for (const { inFaults } of hit.classes) inFaults.isUnavailable = true;
   assert.match(
     measuredSentences(samples, verdict)[1],

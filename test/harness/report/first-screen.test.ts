@@ -19,6 +19,7 @@ import { writeReport } from "../../../src/harness/report/run/write.ts";
 import { writeServer } from "../../../src/harness/stored/run-files.ts";
 import { folderOf, headerOf, pageOf, plotsOf, sectionOf, textOf } from "./pages.ts";
 import { failedCheck, partitionedRun, S, STALE_READ, withSides } from "./partitioned-run.ts";
+import { runOf, type TimedEffect } from "./service/random-run.ts";
 
 const RECORDED = partitionedRun([failedCheck("watch", [], { verdict: "valid" })]);
 const PASSED = { ...RECORDED, records: [] };
@@ -40,7 +41,7 @@ function levelsOf(markup: string, id: string, from: number, to: number): Record<
   return Object.fromEntries(levels);
 }
 
-test("a pass begins with its plan, its verdict, what it measured, three charts, and why it accepts errors", async () => {
+test("a pass begins with its plan, its verdict, what it measured, its charts, and why it accepts errors", async () => {
   const run = withSides(RECORDED);
   const header = headerOf(
     await pageOf({ ...run, plan: { ...run.plan, name: "<cut>", description: "Reads & writes." } }),
@@ -50,9 +51,14 @@ test("a pass begins with its plan, its verdict, what it measured, three charts, 
     /^<cut> Reads & writes\. .* PASS All consistency checks passed\. No violation in .* a linearizable read .* During partition, .* Writes paused .* Error rate .* Acceptable, because all errors came during a fault/,
   );
   assert.deepEqual(
-    plotsOf(header).map(({ title }) => title),
-    ["Linearizable reads", "Serializable reads", "Writes (put)"],
+    plotsOf(header).map(({ id }) => id),
+    ["get-linearizable-mean", "get-serializable-mean", "get-linearizable-rate", "put-rate"].map(
+      (id) => `leading-${id}`,
+    ),
   );
+  const [linearizable, serializable] = plotsOf(header);
+  assert.ok(linearizable.covers.length === 2, "the two read modes share a scale");
+  assert.deepEqual(linearizable.covers, serializable.covers);
   assert.doesNotMatch(header, /<table/);
 });
 
@@ -67,49 +73,50 @@ test("the panels show what the fault did to each read mode and to writes, on eac
   assert.match(textOf(panels), /n1 \(hit by the fault\) the others new leader partition: /);
 });
 
-test("if the faults hit different members, each is on the hit side until it has rejoined", async () => {
-  const second: readonly RunEvent[] = [
-    { atNs: 9 * S, kind: "fault-injected", fault: "again", members: ["n2"], description: "" },
-    { atNs: 11 * S, kind: "fault-healed", fault: "again" },
-  ];
-  const panels = sectionOf(await pageOf(withSides(RECORDED, RECORDED.events.toSpliced(-1, 0, ...second))), "sides");
-  assert.deepEqual(levelsOf(panels, "put-rate", 6.5, 8), { "the members hit by a fault": 0, "the others": 53 });
-  assert.deepEqual(levelsOf(panels, "put-rate", 2, 5), { "the members hit by a fault": null, "the others": 53 });
-  assert.deepEqual(levelsOf(panels, "put-rate", 8, 8.75), { "the members hit by a fault": 53, "the others": 53 });
-});
-
-/** The panels of the partitioned run, with a further fault on all members between two of its seconds. */
-async function panelsWithFaultOnAll(from: number, to: number): Promise<string> {
-  const events: readonly RunEvent[] = [
-    ...RECORDED.events,
-    { atNs: from * S, kind: "fault-injected", fault: "all", members: ["n1", "n2", "n3"], description: "" },
-    { atNs: to * S, kind: "fault-healed", fault: "all" },
-  ];
-  const sorted = events.toSorted((a, b) => a.atNs - b.atNs);
-  return sectionOf(await pageOf(withSides(RECORDED, sorted)), "sides");
+/** The panels of a simulated run in which n1 leads. */
+async function panelsUnder(...faults: readonly TimedEffect[]): Promise<string> {
+  const { plan, events, samples, verdict } = runOf({ faults, mix: { put: 1 } });
+  const { environment, startedAt } = PASSED.samples;
+  const stored = { ...samples, environment, startedAt };
+  return sectionOf(
+    await pageOf({ plan: { ...PASSED.plan, ...plan }, events, samples: stored, verdict, records: [] }),
+    "sides",
+  );
 }
 
-test("a fault on all members is drawn on neither side", async () => {
-  const panels = await panelsWithFaultOnAll(9, 10);
-  assert.deepEqual(levelsOf(panels, "put-rate", 9, 12), {
-    "n1 (hit by a fault)": null,
-    "the others": null,
-    "all members": 53,
-  });
+/** Which lines of the chart of puts are above 0. */
+function servingIn(panels: string, from: number, to: number): Record<string, boolean | null> {
+  const levels = Object.entries(levelsOf(panels, "put-rate", from, to));
+  return Object.fromEntries(levels.map(([label, level]) => [label, level === null ? null : level > 0]));
+}
+
+test("the end of a cut link that goes on serving shares its line with the member that was not hit", async () => {
+  const cuts = [
+    ["n1", "n2"],
+    ["n2", "n1"],
+  ] as const;
+  const panels = await panelsUnder({ name: "cut", members: ["n1", "n2"], cuts, from: 2, to: 8 });
+  assert.deepEqual(servingIn(panels, 3, 7), { n2: false, "n1 and n3": true });
 });
 
-test("a fault on all members does not hide the sides of a partition within it", async () => {
-  const panels = await panelsWithFaultOnAll(3, 11);
-  assert.deepEqual(levelsOf(panels, "put-rate", 6.5, 8), {
-    "n1 (hit by a fault)": 0,
-    "the others": 53,
-    "all members": null,
-  });
-  assert.deepEqual(levelsOf(panels, "put-rate", 8, 8.75), {
-    "n1 (hit by a fault)": 53,
-    "the others": 53,
-    "all members": null,
-  });
+test("if the faults stop different members, each is on the worse line until it has rejoined", async () => {
+  const panels = await panelsUnder(
+    { name: "first", members: ["n2"], down: ["n2"], from: 1, to: 3 },
+    { name: "second", members: ["n3"], down: ["n3"], from: 7, to: 9 },
+  );
+  const lines = (worse: boolean | null) => ({ "whichever members served worse": worse, "the others": true });
+  assert.deepEqual(servingIn(panels, 1.3, 2.7), lines(false));
+  assert.deepEqual(servingIn(panels, 3.3, 4.7), lines(true));
+  assert.deepEqual(servingIn(panels, 5.4, 6.7), lines(null));
+  assert.deepEqual(servingIn(panels, 7.3, 8.7), lines(false));
+});
+
+test("a fault on all members does not hide the member that a fault within it has stopped", async () => {
+  const panels = await panelsUnder(
+    { name: "all", members: ["n1", "n2", "n3"], from: 1, to: 11 },
+    { name: "kill", members: ["n2"], down: ["n2"], from: 4, to: 8 },
+  );
+  assert.deepEqual(servingIn(panels, 5, 7), { "n2 (hit by a fault)": false, "the others": true });
 });
 
 test("a panel's line goes on into the next phase, unless the load paused", () => {
@@ -182,7 +189,7 @@ test("a pass without faults begins with throughput and latency, below any warnin
 
 test("a violation begins with its counterexample, and goes on with what a pass would show", async () => {
   const page = await pageOf(VIOLATED);
-  assert.match(headerOf(page), /<figure class="proof">.*Writes paused .* 1\.21 s.*Error rate.*Next:.* shrink /s);
+  assert.match(headerOf(page), /<figure class="proof">.*Next:.* shrink .*Writes paused .* 1\.21 s.*Error rate/s);
   assert.doesNotMatch(headerOf(page), /(class="measured"|class="tile).*<figure class="proof">|Acceptable/s);
   assert.equal(page.match(/<figure class="proof">/g)?.length, 1);
 });
@@ -290,7 +297,7 @@ test("a missed limit on an outage shows the writes beside both read modes, and s
   const header = headerOf(await pageOf({ ...withSides(RECORDED), verdict: { ...verdict, thresholds: [missed] } }));
   assert.deepEqual(
     plotsOf(header).map(({ title }) => title),
-    ["Writes (put)", "Linearizable reads", "Serializable reads"],
+    ["Writes (put)", "Linearizable reads", "Serializable reads", "Linearizable reads"],
   );
   assert.match(textOf(header), /FAIL Threshold missed.* All consistency checks passed.* Writes paused .* Error rate/);
 });

@@ -29,8 +29,8 @@ function sentencesOf(folder: string): readonly string[] {
 test("a partition gets three sentences, which the terminal, Markdown and the page share", () => {
   const sentences = sentencesWith({});
   assert.deepEqual(sentences, [
-    "Outside faults, a linearizable read (must be current) took 580 µs at the median, against 242 µs for a serializable read (may be stale).",
-    "During partition-leader, n1 (hit by the fault) served no linearizable reads, writes or watch events, but still served serializable reads (up to 3.12 s stale); the others served, apart from a pause (2.15 % of requests failed).",
+    "Outside faults and recovery, a linearizable read (must be current) took 580 µs at the median, against 242 µs for a serializable read (may be stale).",
+    "During partition-leader, n1 (hit by the fault) served no linearizable reads, writes or watch events, but still served serializable reads (up to 3.12 s stale); the others served, pausing for up to 978 ms (19.6 % of writes failed).",
     "Writes paused on all members for 940 ms, starting 8.2 s into the run.",
   ]);
   const document = runDocument(VERDICT, SAMPLES);
@@ -47,20 +47,12 @@ test("a delay over the whole phase is the baseline, and the partition on top of 
   const overview = { ...SAMPLES.overview, conditions: { faults: CUT } };
   const [cost, service] = sentencesWith({ stretches, overview, healthy: undefined, windows: [] });
   assert.match(cost, /^Under delay alone, a linearizable read /);
-  assert.match(service, /^During partition-leader, n1 \(hit by the fault\) served no /);
+  assert.match(service, /^During partition-leader, n1 \(hit by a fault\) served no /);
 });
 
 test("of several faults, the one that stopped a service is described", () => {
   const stretches = [{ ...CALM, name: "slow", faults: ["slow"] }, ...SAMPLES.stretches];
   assert.match(sentencesWith({ stretches })[1], /^During partition-leader \(1 of 2 faults\), n1 \(hit by the fault\) /);
-});
-
-test("a fault that stops nothing is described by the medians", () => {
-  const [, service] = sentencesWith({ stretches: [{ ...CALM, name: "slow", faults: ["slow"] }] });
-  assert.match(
-    service,
-    /^During slow, the members served linearizable reads in a median of \d+ µs, serializable reads in \d+ µs, writes in \S+ ms and watch events in \S+ ms\.$/,
-  );
 });
 
 test("what a run did not measure is left out", () => {
@@ -82,11 +74,13 @@ test("closed loops are compared by their rates, with any doubt about the order",
 
 test("a stale linearizable read is not presented as a service that was kept", () => {
   const finding = { ...STALE_READ, class: "stale read", byFault: { "partition-leader": 9 }, byMember: { n1: 9 } };
-  const sides = CUT.sides.map((side) => ({ ...side, classes: CALM.classes }));
   const verdict = { ...VERDICT, checks: [failedCheck("linearizable", [finding])] };
-  const [cost, service] = sentencesWith({ stretches: [CALM, { ...CUT, sides }] }, verdict);
+  const [cost, service] = sentencesWith({ stretches: [CALM, { ...CUT, places: CALM.places }] }, verdict);
   assert.match(cost, /must be current, but some were not/);
-  assert.match(service, /linearizable reads \(some stale, which is a violation\)/);
+  assert.match(
+    service,
+    /, n1 \(hit by the fault\) .* linearizable reads \(some stale, which is a violation\)[^;]*; (?!.*violation)/,
+  );
 });
 
 test("a stalled host qualifies the latencies and the pause", () => {
@@ -106,9 +100,22 @@ test("a late load generator qualifies only the medians that it delayed", () => {
   assert.match(costIfLate("get-serializable", "get-linearizable"), /; both medians may be too high, because /);
 });
 
-test("the others have no pause in a fault during which writes never paused", () => {
-  const faultOutages = SAMPLES.overview.faultOutages.map((one) => ({ ...one, fault: "another" }));
-  assert.match(sentencesWith({ overview: { ...SAMPLES.overview, faultOutages } })[1], /the others kept serving \(/);
+test("the cost of a read names the fastest and the slowest member, if one median would be true of neither", () => {
+  const places = SAMPLES.healthy.places.map((place) => {
+    const [linearizable, ...others] = place.classes;
+    const p50Ns = { n1: 20e6, n2: 10e6, n3: 80e6 }[place.name];
+    return { ...place, classes: [{ ...linearizable, latency: { ...linearizable.latency, p50Ns } }, ...others] };
+  });
+  const [cost] = sentencesWith({ healthy: { ...SAMPLES.healthy, places } });
+  assert.match(cost, / took 10\.0 ms \(n2\) to 80\.0 ms \(n3\) at the median, against 242 µs for a serializable read /);
+});
+
+test("after a violation, the next step comes before the sentences", () => {
+  const verdict = VERDICTS["a violation"];
+  const document = runDocument(verdict, SAMPLES);
+  const page = textOf(firstScreen({ ...RUN, verdict }, { figure: null, shrink: "faultline shrink" }).header.markup);
+  for (const output of [terminalText(document), resultMarkdown(document), page])
+    assert.match(output, /^(?:(?!Outside faults).)* shrink .*Outside faults.*During .*Writes paused/s);
 });
 
 test("a run without named intervals is described by its windows", () => {
@@ -121,6 +128,6 @@ test("a run without named intervals is described by its windows", () => {
 test("only a pass calls its errors acceptable, and it does not blame a fault for those outside faults", () => {
   assert.match(acceptedErrorsText(SAMPLES, VERDICT), /all errors came during a fault/);
   const healthy = { ...SAMPLES.healthy, classes: [{ ok: 99, failed: 1, unknown: 0 }] };
-  assert.match(acceptedErrorsText({ ...SAMPLES, healthy }, VERDICT), /outside faults, 1\.00 % failed$/);
+  assert.match(acceptedErrorsText({ ...SAMPLES, healthy }, VERDICT), /outside faults and recovery, 1\.00 % failed$/);
   assert.equal(acceptedErrorsText(SAMPLES, VERDICTS["a missed threshold"]), null);
 });

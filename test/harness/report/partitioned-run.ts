@@ -189,10 +189,10 @@ export function partitionedRun(
   return { plan: { ...example.plan, phases: PHASES }, events: EVENTS, samples, verdict, records };
 }
 
-/** The run with its samples taken again, from these events and with the sides of their faults. */
+/** The run with its samples taken again, from these events and with each member and each side of their faults. */
 export function withSides(run: PartitionedRun, events = run.events): PartitionedRun {
   const operations = Operations.of(run.records as readonly OperationRecord[]);
-  const input = { ...run.samples, phases: PHASES, members: MEMBERS, events, cpu: [] };
+  const input = { ...run.samples, phases: PHASES, members: MEMBERS, placesOf: (member) => [member], events, cpu: [] };
   return { ...run, events, samples: samplesOf(input, operations, WatchEvents.of([], operations.texts)), records: [] };
 }
 

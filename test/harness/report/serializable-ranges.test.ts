@@ -36,7 +36,10 @@ test("each class has its own metrics of staleness", () => {
 
 test("the sentences give the cost and the staleness of each kind of read", () => {
   const [gets, ranges, service] = measuredSentences(SAMPLES, VERDICT);
-  assert.match(gets, /^Outside faults, a linearizable read \(must be current\) took 23\.1 ms .* against 9\.86 ms /);
+  assert.match(
+    gets,
+    /^Outside faults and recovery, a linearizable read \(must be current\) took 23\.1 ms .* against 9\.86 ms /,
+  );
   assert.match(ranges, /, a linearizable range read took 16\.4 ms .* against 20\.3 ms for a serializable range read;/);
   assert.match(
     service,
@@ -71,7 +74,7 @@ test("closed loops of ranges are compared by their rates, and each pair by its o
 });
 
 test("the table of periods has each class's own staleness", () => {
-  const { rows } = widePeriods(SAMPLES, VERDICT).periods.find(({ side }) => side === "hit");
+  const { rows } = widePeriods(SAMPLES, VERDICT).periods.find(({ group }) => group?.side === "hit");
   assert.deepEqual(
     rows.flatMap((row) => (row.at(-1) === "" ? [] : `${row[0]} ${row.at(-1)}`)),
     ["serializable get 3.22 s", "serializable range 3.31 s"],

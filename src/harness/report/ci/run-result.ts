@@ -9,13 +9,13 @@ import type { Verdict } from "../../model/verdict.ts";
 import type { ResultSection, TextBlock } from "../document/result.ts";
 import { isBroken } from "../run/caveats.ts";
 import { withSides } from "../run/intervals.ts";
-import { errorRate, periodTitle, widePeriods } from "../run/periods.ts";
+import { highestText, periodTitle, widePeriods } from "../run/periods.ts";
+import { GROUPS_LEGEND } from "../text/groups.ts";
 import { impactFacts } from "../text/impact/impacts.ts";
-import { latencyCell, legendFor, sharedTail } from "../text/indicative.ts";
+import { errorsCell, latencyCell, legendFor, sharedTail } from "../text/indicative.ts";
 import { rateText } from "../text/limit.ts";
 import { pathText } from "../text/method.ts";
 import { isUnavailable, UNAVAILABLE } from "../text/requests.ts";
-import { SIDES_LEGEND } from "../text/sides.ts";
 
 /** The run's outcome with each check's findings and duration, and the duration of the load. */
 export function detailedOutcome({ outcome, checks }: Verdict, { durationNs }: Samples): Outcome {
@@ -39,7 +39,7 @@ export function metricsSections(samples: Samples, limit: string | null = null): 
       const names = [label, OPERATIONS[one.class].label];
       if (isUnavailable(one, hasFaults)) return [...names, UNAVAILABLE, ...measures.map(() => ""), ""];
       const rate = rateText(one.inFaults?.okPerSecond ?? one.perSecond, { name, loop }, samples);
-      return [...names, rate, ...measures.map((measure) => latencyCell(one.latency, measure)), errorRate(one)];
+      return [...names, rate, ...measures.map((measure) => latencyCell(one.latency, measure)), errorsCell(one)];
     }),
   );
   const build = labelledBuildText(samples.environment);
@@ -56,14 +56,14 @@ export function impactBlocks(samples: Samples, verdict: Verdict): readonly TextB
   return isBroken(verdict) ? [] : [{ facts: impactFacts(samples) }];
 }
 
-/** The terminal's table for Markdown, if it has sides. As there, the speed of a broken store would only distract. */
+/** The terminal's table for Markdown, if it tells members apart. The speed of a broken store would only distract. */
 export function sideBlocks(samples: Samples, verdict: Verdict): readonly TextBlock[] {
   if (isBroken(verdict)) return [];
   const { columns, periods } = widePeriods(samples, verdict);
-  if (periods.every(({ side }) => side === undefined)) return [];
+  if (periods.every(({ who }) => who === undefined)) return [];
   const rows = periods.flatMap((period) => period.rows.map((row, i) => [i === 0 ? periodTitle(period) : "", ...row]));
   return [
     { columns: ["period", { title: "request", kind: "name" }, ...columns], rows },
-    `${[SIDES_LEGEND, ...legendFor(rows)].join(". ")}.`,
+    `${[GROUPS_LEGEND, ...legendFor(rows)].join(". ")}. ${highestText(periods) ?? ""}`.trim(),
   ];
 }

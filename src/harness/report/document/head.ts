@@ -60,6 +60,8 @@ export interface Head {
   readonly reasons: readonly Reason[];
   readonly proof: readonly TextBlock[];
   readonly measured: readonly string[];
+  /** Whether the next steps precede `measured`, because the speed of a broken store is not what its reader needs. */
+  readonly isNextFirst: boolean;
   /** Sentences on why the result is inconclusive, what was waived, and how much was checked. */
   readonly waivers: readonly string[];
   /** The sentences of that kind that do not change the next step. A renderer shows them outside the head. */
@@ -106,6 +108,7 @@ const ADVICE: Readonly<Partial<Record<EvidenceKind, string>>> = {
 
 export function headOf(document: HeadSource): Head {
   const { outcome, headline: sentence, proof, next = nextStepsOf(outcome), report, success = "PASS" } = document;
+  const { measured = [] } = document;
   const caveats = caveatsOf(document);
   const listed = listedEvidence(document);
   // An error or a signal can be added after the proof was written.
@@ -132,7 +135,8 @@ export function headOf(document: HeadSource): Head {
     sentence,
     reasons: shownReasons,
     proof: sectionsFor("terminal", [{ blocks }]).flatMap((section) => section.blocks),
-    measured: document.measured ?? [],
+    measured,
+    isNextFirst: measured.length > 0 && hasBroken(outcome),
     waivers: policy.head,
     notes: policy.details,
     notedWaivers: policy.waiversInDetails,
@@ -148,6 +152,11 @@ export function headOf(document: HeadSource): Head {
       ...warnings.slice(WARNINGS_MAX),
     ],
   };
+}
+
+/** Whether the store violated a guarantee or crashed. */
+export function hasBroken({ reasons }: Outcome): boolean {
+  return reasons.some(({ kind }) => kind === "violation" || kind === "crash");
 }
 
 /** The details of the caveats, for the part of an output that is outside its head. */

@@ -41,7 +41,8 @@ export function resultMarkdown(result: ResultDocument): string {
 }
 
 function headMarkdown(head: Head): readonly string[] {
-  const { status, sentence, reasons, proof, measured, waivers, caveat, warnings, next, report } = head;
+  const { status, sentence, reasons, proof, measured, waivers, caveat, warnings, next, report, isNextFirst } = head;
+  const sentences = measured.map((text) => `- ${lineStart(text)}`).join("\n");
   return [
     `### ${MARKS[status]} ${status}: ${plain(sentence)}`,
     ...reasons.flatMap(({ status, text, details }) => [
@@ -49,7 +50,7 @@ function headMarkdown(head: Head): readonly string[] {
       details.length === 0 ? "" : codeBlock(trimDetails(details).join("\n")),
     ]),
     ...proof.map(blockMarkdown),
-    measured.map((text) => `- ${lineStart(text)}`).join("\n"),
+    isNextFirst ? "" : sentences,
     ...waivers.map(blockMarkdown),
     plain(caveat ?? ""),
     ...warnings.map((text) => `${MARKS.WARNING} ${plain(text)}`),
@@ -58,6 +59,7 @@ function headMarkdown(head: Head): readonly string[] {
       details.length === 0 ? "" : codeBlock(details.join("\n")),
       command === undefined ? "" : codeBlock(command),
     ]),
+    isNextFirst ? sentences : "",
     report === undefined ? "" : `**Report:** ${plain(report)}`,
   ];
 }

@@ -70,21 +70,23 @@ function linkedStep(step: NextStep, sections: readonly { readonly title: string 
   return { text: onPage.text, link: html` <a href="#${sectionId(index)}">${onPage.section}</a>, below.` };
 }
 
-/** The head with the page's `<h1>`. `figure` follows the proof, for what only a page can show. */
-export function headHtml(document: HeadSource, figure: Html | null = null): Html {
-  const { status, sentence, reasons, proof, measured, waivers, caveat, warnings, next } = headOf(document);
+/** The head with the page's `<h1>`. `figure` and `values` follow the proof, for what only a page can show. */
+export function headHtml(document: HeadSource, figure: Html | null = null, values: Html | null = null): Html {
+  const { status, sentence, reasons, proof, measured, waivers, caveat, warnings, next, isNextFirst } = headOf(document);
   const cautions = html`${caveat === null ? null : html`<p class="soft">${caveat}</p>`}${warnings.map((text) => html`<p class="warning">${text}</p>`)}`;
   const sentences = measuredHtml(measured);
   // The reader of a pass may not look beyond its table or picture, so what qualifies it comes first.
   const isPass = status === "PASS";
   const blocks = proof.map(blockHtml);
+  const steps = next.map(stepHtml);
+  const opening = isPass ? html`${sentences}${cautions}${blocks}` : html`${blocks}${isNextFirst ? null : sentences}`;
   return html`${titleHtml(document, statusBadge(status), sentence)}
 ${reasons.flatMap(({ status, text }) => (text === null ? [] : html`<p>${statusBadge(status)} ${text}</p>`))}
-${isPass ? html`${sentences}${cautions}${blocks}` : html`${blocks}${sentences}`}${figure}${waivers.map((line) => html`<p class="soft">${line}</p>`)}
-${isPass ? null : cautions}${next.map(stepHtml)}`;
+${opening}${figure}${isNextFirst ? html`${steps}${sentences}` : null}${values}${waivers.map((line) => html`<p class="soft">${line}</p>`)}
+${isPass ? null : cautions}${isNextFirst ? null : steps}`;
 }
 
-export function measuredHtml(sentences: readonly string[]): Html | null {
+function measuredHtml(sentences: readonly string[]): Html | null {
   const items = sentences.map((text) => html`<li>${text}</li>`);
   return items.length === 0 ? null : html`<ul class="measured">${items}</ul>`;
 }

@@ -25,7 +25,7 @@ export interface ResultDocument {
   readonly success?: Success;
   /** The few facts that prove the headline. They stand for all failures and doubts. Default: the first reasons. */
   readonly proof?: readonly (TextBlock | null)[];
-  /** A few plain sentences on what was measured. They follow the proof, whatever the outcome. */
+  /** Plain sentences on what was measured. They follow the proof, or after a violation or a crash the next steps. */
   readonly measured?: readonly string[];
   /** Whether the headline says why the result is inconclusive, so that its causes are named but not explained. */
   readonly explainsDoubts?: boolean;

@@ -3,6 +3,7 @@ import { indicativeHeadlines } from "../../metrics/indicative.ts";
 import { type Caveat, caveatOf } from "../../model/caveats.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
+import { hasBroken } from "../document/head.ts";
 import { environmentRemarks } from "../text/environment.ts";
 import { indicativeText } from "../text/indicative.ts";
 import { limitCaveats, limitsOf, limitText } from "../text/limit.ts";
@@ -14,7 +15,7 @@ export function runCaveats(samples: Samples, verdict: Verdict): readonly Caveat[
 
 /** Beside a violation or a crash, a caveat on speed would read as a doubt about the failure. */
 export function isBroken({ outcome }: Verdict): boolean {
-  return outcome.reasons.some(({ kind }) => kind === "violation" || kind === "crash");
+  return hasBroken(outcome);
 }
 
 /** What limited a broken run, to be shown beside its metrics. Any other run has this among its caveats. */

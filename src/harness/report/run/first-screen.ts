@@ -17,14 +17,14 @@ import { RUN_FILES } from "../../stored/run-files.ts";
 import { statusBadge } from "../document/badge.ts";
 import { evidenceText, type HeadSource, headOf, nextStepsOf } from "../document/head.ts";
 import { type Html, html } from "../document/html.ts";
-import { headHtml, measuredHtml } from "../document/page.ts";
+import { headHtml } from "../document/page.ts";
 import type { NextStep } from "../document/result.ts";
 import { environmentRemarks } from "../text/environment.ts";
 import { statementsOf } from "../text/impact/impact.ts";
 import { impactsOf } from "../text/impact/impacts.ts";
 import { laterBuildsText } from "../text/later-builds.ts";
-import { isStaleLinearizableRead } from "../text/measured/read-cost.ts";
 import { measuredSentences } from "../text/measured/sentences.ts";
+import { isStaleLinearizableRead } from "../text/measured/stale-reads.ts";
 import { pathText } from "../text/method.ts";
 import { itemized } from "../text/policy.ts";
 import { isBroken, runCaveats } from "./caveats.ts";
@@ -81,7 +81,7 @@ export function firstScreen(
     ...shared,
     headline: headlineOf(samples, verdict),
     proof: replacesProof ? [] : [...shared.proof, ...unverifiedTexts(run), ...consistencyTexts(run)],
-    measured: isBroken(verdict) ? [] : measured,
+    measured,
     warnings: [...progressTexts(run), ...shared.warnings, ...environmentRemarks(samples.environment).warnings],
     caveats: runCaveats(samples, verdict),
     next: run.isRunning
@@ -124,9 +124,9 @@ export function firstScreen(
   const passed = passedLists(samples, verdict);
   // A figure may fill the rest of the screen, so only a counterexample or a crash precedes what was measured.
   const faults = html`${fault === null ? null : html`<p class="soft">Fault ${fault}.</p>`}${impactList(run)}`;
-  const pictured = isBroken(verdict) ? html`${figure}${measuredHtml(measured)}${faults}` : html`${faults}${figure}`;
-  const proof = html`${knownBugs.map((bug) => knownBugHtml(bug, verdict))}${pictured}${tiles}${passed}${dumpLinks(run)}`;
-  const header = headHtml(head, proof);
+  const [above, below] = isBroken(verdict) ? [null, faults] : [faults, null];
+  const proof = html`${knownBugs.map((bug) => knownBugHtml(bug, verdict))}${above}${figure}`;
+  const header = headHtml(head, proof, html`${below}${tiles}${passed}${dumpLinks(run)}`);
   return {
     header: head.headline.length > SHORT_HEADLINE_MAX ? html`<div class="wordy">${header}</div>` : header,
     rest: rest.length === 0 ? null : html`${rest}`,

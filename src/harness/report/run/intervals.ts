@@ -7,6 +7,7 @@ import {
   type ClassSummary,
   hasMeasuredRequests,
   type LatencySummary,
+  NO_LATENCY,
   type RequestSummary,
   type Samples,
   workloadEntries,
@@ -14,6 +15,9 @@ import {
 import type { IntervalRow, StoredRun } from "../../model/stored-run.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, folded, type Row } from "../document/table.ts";
+import type { ReadFindings } from "../service/members.ts";
+import { type FaultPeriod, faultPeriodsOf } from "../service/periods.ts";
+import { memberNames } from "../text/groups.ts";
 import { latencyText, MARK_LEGEND } from "../text/indicative.ts";
 import { rateText } from "../text/limit.ts";
 import { isUnavailable, silenceText, UNAVAILABLE } from "../text/requests.ts";
@@ -26,7 +30,7 @@ export function intervalDetails({ loop, durationNs }: IntervalRow): string {
   return [...(loop === "closed" ? ["closed loop"] : []), ...duration].join(", ");
 }
 
-/** An interval, or one side of it. */
+/** An interval, or some of its members. */
 export interface LabelledRow extends IntervalRow {
   readonly label: string;
   readonly hasFaults: boolean;
@@ -34,20 +38,40 @@ export interface LabelledRow extends IntervalRow {
 
 /** The interval, followed by each side of its faults. */
 export function withSides(row: IntervalRow): readonly LabelledRow[] {
-  const { name, loop, sides = [], faults = [] } = row;
-  const ofSides = sides.map((side) => ({
-    ...side,
-    name,
-    label: `${name}, ${sideLabel(side.name, sides)}`,
-    hasFaults: true,
-    loop,
-    serverCpuMicrosPerOperation: null,
-    clientCpuMicrosPerOperation: null,
-  }));
+  const { name, sides = [], faults = [] } = row;
+  const ofSides = sides.map((side) => ({ ...side, ...partOf(row, sideLabel(side.name, sides)) }));
   return [
     { ...row, label: name, hasFaults: faults.length > 0 },
     ...ofSides.filter((side) => hasMeasuredRequests(side) || side.watchDelivery.count > 0),
   ];
+}
+
+/** `withSides` of each interval, followed by each group of its members that served alike, but is not a side. */
+export function withGroups(rows: readonly IntervalRow[], periods: readonly FaultPeriod[]): readonly LabelledRow[] {
+  const byName = new Map(periods.map((period) => [period.summary.name, period.groups]));
+  return rows.flatMap((row) => {
+    const groups = row.faults?.length ? (byName.get(row.name) ?? []) : [];
+    const ofGroups = groups
+      .filter(({ side }) => side === null && groups.length > 1)
+      .map(
+        ({ members, requests, delivery, stopped, isHighest }): LabelledRow => ({
+          ...requests,
+          ...partOf(row, `${memberNames(members).join(", ")}${isHighest ? " (highest latencies)" : ""}`),
+          watchDelivery: delivery ?? NO_LATENCY,
+          ...(stopped.includes("events") && { isWatchSilent: true }),
+        }),
+      );
+    return [...withSides(row), ...ofGroups];
+  });
+}
+
+/** The fields of a row that covers only some members of an interval. */
+function partOf(
+  { name, loop }: IntervalRow,
+  who: string,
+): Omit<LabelledRow, "classes" | "outagesNs" | "watchDelivery"> {
+  const cpu = { serverCpuMicrosPerOperation: null, clientCpuMicrosPerOperation: null };
+  return { name, label: `${name}, ${who}`, hasFaults: true, loop, ...cpu };
 }
 
 export function classIn({ classes }: IntervalRow, name: OperationClass): ClassSummary | undefined {
@@ -70,9 +94,10 @@ export function classDot(name: OperationClass): Html {
 }
 
 /** Every interval, with a row for each class, workload subject and watch delivery; null if none was measured. */
-export function intervalsTable({ samples, intervals }: StoredRun): Html | null {
+export function intervalsTable({ samples, intervals }: StoredRun, verdict: ReadFindings): Html | null {
   const rows = [...sumRow(samples), ...healthyRow(samples), ...intervals].filter(hasMeasuredRequests);
   if (rows.length === 0) return null;
+  const periods = faultPeriodsOf(samples, verdict);
   const table = (some: readonly IntervalRow[]): Html =>
     dataTable(
       [
@@ -88,17 +113,15 @@ export function intervalsTable({ samples, intervals }: StoredRun): Html | null {
         "max",
         "outage",
       ],
-      some
-        .flatMap(withSides)
-        .flatMap((row) => [
-          heading(row),
-          ...row.classes.map((summary) => classRow(row, summary, samples)),
-          ...workloadRows(row),
-          ...watchRow(row),
-        ]),
+      withGroups(some, periods).flatMap((row) => [
+        heading(row),
+        ...row.classes.map((summary) => classRow(row, summary, samples)),
+        ...workloadRows(row),
+        ...watchRow(row),
+      ]),
     );
   return html`<p class="soft after">A new interval starts with each phase, fault injection and heal. Metric names include the interval, as in <code>put.steady.p99</code>, and may name a side of its faults, as in <code>put@others.FAULT.p99</code>.
-Here, ok/s is the metric <code>throughput</code>, which counts the responses in the interval. The other columns count the requests that began in it, so the successes of an unavailable row waited for the heal.
+Here, ok/s is the metric <code>throughput</code>, which counts the responses in the interval. The other columns count the requests that began in it, so the successes of an unavailable row waited for the heal. Latencies cover only successes.
 The outage is the longest gap between two successes of that request type in which one failed or waited long, and may extend beyond the interval.
 CPU is summed over all members. A dash (–) means too few samples, ≥ a rate that the load generator limited, and ${MARK_LEGEND}.</p>
 ${folded(rows, 6, "intervals", table)}`;

@@ -32,9 +32,12 @@ import { acceptedErrorsText } from "../text/accepted-errors.ts";
 import { comparisonTexts, onlyClassOf } from "../text/comparison.ts";
 import { environmentRemarks } from "../text/environment.ts";
 import { episodeValues, healText } from "../text/episodes.ts";
+import { GROUPS_LEGEND } from "../text/groups.ts";
 import {
   type Cell,
   cellText,
+  ERRORS_SENTENCE,
+  hasErrors,
   indicativeText,
   isMarked,
   isState,
@@ -50,10 +53,9 @@ import { worstPlaceTexts } from "../text/places.ts";
 import { itemized } from "../text/policy.ts";
 import { relistFacts } from "../text/relist.ts";
 import { errorsText, isUnavailable, UNAVAILABLE } from "../text/requests.ts";
-import { SIDES_LEGEND } from "../text/sides.ts";
 import { brokenRunLimit } from "./caveats.ts";
 import { classDot } from "./intervals.ts";
-import { type Period, periodTitle, STALENESS_COLUMN, widePeriods } from "./periods.ts";
+import { highestText, type Period, periodTitle, STALENESS_COLUMN, widePeriods } from "./periods.ts";
 
 const TILES_PER_ROW_MAX = 6;
 
@@ -107,12 +109,16 @@ ${sentences.map((text) => html`<p class="after">${text}.</p>`)}`;
   // The marks already say which latencies are in doubt.
   const indicative = mark === "" ? indicativeText(samples) : null;
   const doubt = indicative === null ? "" : ` Some are ${indicative}. That does not affect the checks.`;
-  const sides = scope.loop === "open" && samples.overview?.sides !== undefined ? ` ${SIDES_LEGEND}.` : "";
-  const hasStaleness = widePeriods(samples, verdict).columns.includes(STALENESS_COLUMN);
-  const stale = hasStaleness
+  const { columns, periods } = widePeriods(samples, verdict);
+  const ofRows = [
+    periods.some(({ who }) => who !== undefined) ? `${GROUPS_LEGEND}.` : null,
+    highestText(periods),
+    cells.some(hasErrors) ? ERRORS_SENTENCE : null,
+  ].map((text) => (text === null ? "" : ` ${text}`));
+  const stale = columns.includes(STALENESS_COLUMN)
     ? " A read is stale by the time for which the store had already acknowledged a newer revision."
     : "";
-  return html`${figures}<p class="soft after">${scopeText(scope)}${timingText(samples)}${sides}${stale}${dash}${mark}${doubt}</p>`;
+  return html`${figures}<p class="soft after">${scopeText(scope)}${timingText(samples)}${ofRows.join("")}${stale}${dash}${mark}${doubt}</p>`;
 }
 
 /** The cells of the periods' tables, or else of the table of read modes. */
@@ -125,7 +131,7 @@ function tableCells(samples: Samples, verdict: Verdict, scope: Scope): readonly 
 /** The terminal's table, with its periods side by side; null without an open loop, and for the earliest releases. */
 function periodTables(samples: Samples, verdict: Verdict): Html | null {
   const { columns, periods } = widePeriods(samples, verdict);
-  if (periods.some(({ side }) => side !== undefined))
+  if (periods.some(({ who }) => who !== undefined))
     return html`<table class="modes sides">${periods.map((period) => periodRows(period, columns))}</table>`;
   const head = columns.map((title) => html`${title}`);
   const tables = periods.flatMap(
@@ -135,9 +141,9 @@ function periodTables(samples: Samples, verdict: Verdict): Html | null {
   return tables.length === 0 ? null : html`${tables}`;
 }
 
-/** With sides, the periods are too many and too wide for one line, so they share the columns of one table. */
+/** With groups of members, the periods are too many for one line, so they share the columns of one table. */
 function periodRows(period: Period, columns: readonly string[]): Html {
-  const titles = columns.map((title) => (period.side !== undefined || title !== STALENESS_COLUMN ? title : ""));
+  const titles = columns.map((title) => ((period.group && period.who) || title !== STALENESS_COLUMN ? title : ""));
   const head = [periodTitle(period), ...titles].map((title) => html`<th scope="col">${title}</th>`);
   return html`<tbody><tr>${head}</tr>\n${period.rows.map(tableRow)}</tbody>`;
 }

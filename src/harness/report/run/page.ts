@@ -83,12 +83,12 @@ export function page(run: RunFiles, repeat?: Repeat): string {
     (isGoingWell
       ? { figure: sides ?? summaryOf(run, axis, plots.map(withLimits)) ?? chart }
       : answerOf(run, sides ?? chart));
-  // The legend of the sides' charts already describes the fault.
+  // The legend of those charts already describes the fault.
   const fault = sides === null ? onlyFaultText(run.events) : null;
   const { header, rest, caveats } = firstScreen(run, { ...answer, tiles, fault });
   const unlessFirst = (figure: Html | null): Html | null => (figure === answer.figure ? null : figure);
   // Without periods, the overview has this table.
-  const modes = scope === null || periodsOf(samples).length === 0 ? null : readModes(samples, verdict, scope);
+  const modes = scope === null || periodsOf(samples, verdict).length === 0 ? null : readModes(samples, verdict, scope);
   // Releases up to 0.4.0 did not record the lag over time.
   const [watchChart, ...foldedWatchCharts] =
     keysOf(watches.lag).length > 0 ? [watches.lag, watches.latency] : [watches.latency];
@@ -121,7 +121,7 @@ export function page(run: RunFiles, repeat?: Repeat): string {
   const intervals = joined(
     scope && conditionsTable(scope),
     episodesTable(samples),
-    intervalsTable(run),
+    intervalsTable(run, verdict),
     account(samples),
   );
   const folded = [
@@ -158,7 +158,7 @@ function styleOf({ all, liveness }: Incidents, lanes: readonly Lane[]): string {
   return `${RUN_STYLE}${PANEL_STYLE}${incidents}:root { --lane-names: ${gutter}px; }`;
 }
 
-/** The charts of the faults' sides, if the page opens on them. */
+/** The charts of what the members served during the faults, if the page opens on them. */
 function sidesOf(run: RunFiles, axis: Axis, isGoingWell: boolean): Html | null {
   if (isGoingWell) return run.scope === null || limitsGrowth(run.verdict) ? null : leadPanels(run, axis);
   const featured = decisiveOnSides(run.verdict, run.samples);

@@ -1,35 +1,43 @@
 /** Compares the read modes, writes and watches in each period of a run, for its summary and for its page. */
 
-import type { Staleness } from "../../metrics/scopes.ts";
-import { formatDuration, formatRate, formatShare, plural } from "../../model/format.ts";
+import { sum } from "../../../base/sum.ts";
+import { formatDuration, formatRate, plural } from "../../model/format.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass, SERIALIZABLE_CLASSES } from "../../model/operations.ts";
 import {
   hasMeasuredRequests,
   type IntervalSummary,
   type LatencySummary,
+  type RequestMeasurements,
   type RequestSummary,
   type Samples,
-  type SideSummary,
   workloadEntries,
 } from "../../model/samples.ts";
-import type { Side } from "../../model/sides.ts";
 import type { IntervalRow } from "../../model/stored-run.ts";
 import { WORKLOAD_SUBJECTS, type WorkloadSubject } from "../../model/timings.ts";
-import { stalenessOf } from "../../model/verdict.ts";
-import { type Cell, isState, type LatencyMeasure, latencyCell, sharedTail } from "../text/indicative.ts";
+import { behindNsOf, type ServiceGroup } from "../service/groups.ts";
+import type { ReadFindings } from "../service/members.ts";
+import { type FaultPeriod, faultPeriodsOf, leadingPeriodOf } from "../service/periods.ts";
+import { groupLabel } from "../text/groups.ts";
+import { type Cell, errorsCell, isState, type LatencyMeasure, latencyCell, sharedTail } from "../text/indicative.ts";
 import { isUnavailable, NO_EVENTS, silenceText, UNAVAILABLE } from "../text/requests.ts";
-import { sideLabel } from "../text/sides.ts";
 
 /** More phases than this are shown together. */
 const PHASES_MAX = 4;
+/** Of more periods with faults than this, the table has only the one that the sentences describe. */
+const FAULT_PERIODS_MAX = 2;
+/** Less time in faults than this may be left out of the table. */
+const OMITTED_MAX_NS = 1e9;
 export const STALENESS_COLUMN = "max stale";
 
 /** One part of the table. */
 export interface Period<Row = readonly Cell[]> {
   readonly name: string;
-  /** Whose requests it covers. Absent unless the faults had sides. */
+  /** Whose requests it covers. Absent if that is all members. */
   readonly who?: string;
-  readonly side?: Side;
+  /** Set if it covers members that served alike during some faults. */
+  readonly group?: ServiceGroup;
+  /** Set if the sentence under the verdict says what those members did not serve. */
+  readonly isDescribed?: boolean;
   /** One for each class of `classesOf`, for watches and for each workload. A row of cells begins with its label. */
   readonly rows: readonly Row[];
 }
@@ -42,13 +50,12 @@ interface PeriodTable {
 
 /** A row's values, or the reason why it has none. */
 type MeasuredRow =
-  | { readonly label: string; readonly rate: string; readonly latency: LatencySummary; readonly errors: string }
+  | { readonly label: string; readonly rate: string; readonly latency: LatencySummary; readonly errors: Cell }
   | { readonly label: string; readonly state: string };
 
-const DURING_FAULTS = "during faults";
+export const DURING_FAULTS = "during faults";
 const AFTER_FAULTS = "after faults";
-/** The time in which faults hit all members or none, in a run that also has sides. */
-const WITHOUT_SIDES = { name: "other faults", who: "all members" } as const;
+const ALL_FAULTS = { name: "all faults", who: "pooled" } as const;
 export const WATCH_LABEL = "watch delivery";
 
 /** The measurements of all members in one period. */
@@ -74,8 +81,8 @@ export function pooledPeriodsOf({ overview, healthy, stretches = [] }: Samples):
   return [...named(plural(phases.size, "phase"), overview), ...relists];
 }
 
-export function periodTable(samples: Samples): PeriodTable {
-  return tableOf(periodsOf(samples));
+export function periodTable(samples: Samples, verdict: ReadFindings): PeriodTable {
+  return tableOf(periodsOf(samples, verdict));
 }
 
 /** Chooses the percentiles that the periods share, and formats their rows. */
@@ -92,39 +99,51 @@ export function tableOf(periods: readonly Period<MeasuredRow>[]): PeriodTable {
   };
 }
 
-/** The parts of the table, in which each side of the faults has its own. */
-export function periodsOf(samples: Samples): readonly Period<MeasuredRow>[] {
-  return pooledPeriodsOf(samples).flatMap((period) =>
-    period.name === DURING_FAULTS
-      ? faultPeriods(period, samples.overview?.faultsWithoutSides)
-      : pooled(period.name, period),
+/** The parts of the table. During faults, the members that served alike have their own. */
+export function periodsOf(samples: Samples, verdict: ReadFindings): readonly Period<MeasuredRow>[] {
+  return pooledPeriodsOf(samples)
+    .flatMap((period) =>
+      period.name === DURING_FAULTS
+        ? faultPeriods(period, samples, verdict)
+        : { name: period.name, rows: pooledRows(period, false) },
+    )
+    .filter(({ rows }) => rows.length > 0);
+}
+
+/** `all` is the time in any fault, which follows if the periods that are shown leave some of it out. */
+function faultPeriods(all: PooledPeriod, samples: Samples, verdict: ReadFindings): readonly Period<MeasuredRow>[] {
+  const every = faultPeriodsOf(samples, verdict);
+  const open = every.filter(({ summary }) => summary.loop === "open");
+  const [described, leading] = [every, open].map((periods) => leadingPeriodOf(periods, samples));
+  const main = open.filter((period) => !period.isTransition || period === leading);
+  const shown = main.length <= FAULT_PERIODS_MAX ? main : main.filter((period) => period === leading);
+  const isWhole = all.durationNs - sum(shown.map(({ summary }) => summary.durationNs)) < OMITTED_MAX_NS;
+  const parts = shown.flatMap((period) =>
+    period.groups.map((group) => {
+      const who = groupLabel(group, period);
+      return {
+        name: isWhole && main.length === 1 ? DURING_FAULTS : `during ${period.summary.name}`,
+        ...(who !== null && { who }),
+        group,
+        isDescribed: period === described,
+        rows: requestRows(group.requests, period.summary, groupWatchRows(group), true),
+      };
+    }),
   );
+  return isWhole ? parts : [...parts, { ...ALL_FAULTS, rows: pooledRows(all, true) }];
 }
 
-/** The period of all members; none if nothing was measured in it. */
-function pooled(name: string, summary: IntervalSummary | undefined): readonly Period<MeasuredRow>[] {
-  const rows = summary === undefined ? [] : requestRows(summary, summary, name === DURING_FAULTS);
-  return rows.length === 0 ? [] : [{ name, rows }];
+function pooledRows(summary: IntervalSummary, hasFaults: boolean): readonly MeasuredRow[] {
+  const { watchDelivery } = summary;
+  const watches = watchDelivery.count === 0 ? [] : [watchRow(silenceText(summary), watchDelivery)];
+  return requestRows(summary, summary, watches, hasFaults);
 }
 
-function faultPeriods(faults: PooledPeriod, withoutSides: IntervalSummary | undefined): readonly Period<MeasuredRow>[] {
-  const { name, sides } = faults;
-  if (sides === undefined) return pooled(name, faults);
-  return [
-    ...sides.map((side) => ({
-      name,
-      who: sideLabel(side.name, sides),
-      side: side.name,
-      rows: requestRows(side, faults, true),
-    })),
-    ...pooled(name, withoutSides).map((period) => ({ ...period, ...WITHOUT_SIDES })),
-  ].filter(({ rows }) => rows.length > 0);
-}
-
-/** `whole` chooses the rows, so that a side whose watchers never got an event still has theirs. */
+/** `whole` chooses the rows, so that all groups have the same class of write. */
 function requestRows(
-  summary: IntervalSummary | SideSummary,
-  whole: IntervalSummary,
+  summary: RequestMeasurements,
+  whole: FaultPeriod["summary"] | IntervalSummary,
+  watches: readonly MeasuredRow[],
   hasFaults: boolean,
 ): readonly MeasuredRow[] {
   const shown = classesOf([whole]);
@@ -133,7 +152,7 @@ function requestRows(
     ...summary.classes
       .filter((one) => shown.includes(one.class))
       .map((one) => requestRow(OPERATIONS[one.class].label, one, hasFaults)),
-    ...(whole.watchDelivery.count === 0 ? [] : [watchRow(summary, whole)]),
+    ...watches,
     ...workloadEntries(summary).flatMap(([name, one]) =>
       subjects.includes(name) ? requestRow(name, one, hasFaults) : [],
     ),
@@ -144,31 +163,27 @@ function requestRows(
 export function requestRow(label: string, summary: RequestSummary, hasFaults: boolean): MeasuredRow {
   if (isUnavailable(summary, hasFaults)) return { label, state: UNAVAILABLE };
   const rate = perSecond(summary.inFaults?.okPerSecond ?? summary.perSecond);
-  return { label, rate, latency: summary.latency, errors: errorRate(summary) };
+  return { label, rate, latency: summary.latency, errors: errorsCell(summary) };
 }
 
-/** Whether the summary has such requests, and none succeeded during the faults. */
-function areAllUnavailable(
-  { classes }: IntervalSummary | SideSummary,
-  isChosen: (operation: (typeof OPERATIONS)[OperationClass]) => boolean,
-): boolean {
-  const chosen = classes.filter((one) => isChosen(OPERATIONS[one.class]));
-  return chosen.length > 0 && chosen.every(({ inFaults }) => inFaults?.isUnavailable === true);
+/** None unless the members delivered or owed events. */
+function groupWatchRows({ members, stopped, delivery }: ServiceGroup): readonly MeasuredRow[] {
+  const watches = members.flatMap(({ services }) => services.filter(({ kind }) => kind === "events"));
+  if (stopped.includes("events")) return [{ label: WATCH_LABEL, state: "silent" }];
+  if (watches.length === 0 || delivery === null) return [];
+  const hasEvents = delivery.count > 0 && watches.some(({ state }) => state === "served");
+  return [watchRow(hasEvents ? null : NO_EVENTS, delivery)];
 }
 
-/** If no member took a put, any latencies are of events that were on their way when the fault began. */
-function watchRow(summary: IntervalSummary | SideSummary, whole: IntervalSummary): MeasuredRow {
-  const hasNoPuts = areAllUnavailable(whole, ({ request }) => request === "put");
-  const state = silenceText(summary) ?? (hasNoPuts ? NO_EVENTS : null);
-  if (state !== null) return { label: WATCH_LABEL, state };
-  return { label: WATCH_LABEL, rate: "", latency: summary.watchDelivery, errors: "" };
+function watchRow(state: string | null, latency: LatencySummary): MeasuredRow {
+  return state === null ? { label: WATCH_LABEL, rate: "", latency, errors: "" } : { label: WATCH_LABEL, state };
 }
 
 /**
  * Leaves out what only accompanies a workload's main requests: unpaginated lists, and the grants of leases that are
  * never revoked. The tables by interval have those too.
  */
-function workloadSubjectsOf({ revokes }: IntervalSummary): readonly WorkloadSubject[] {
+function workloadSubjectsOf({ revokes }: Pick<IntervalSummary, "revokes">): readonly WorkloadSubject[] {
   return WORKLOAD_SUBJECTS.filter((name) => name !== "list-unpaged" && (name !== "grant" || revokes !== undefined));
 }
 
@@ -177,11 +192,21 @@ export function periodTitle({ name, who }: Period<unknown>): string {
   return who === undefined ? name : `${name}, ${who}`;
 }
 
-/** The table for a page or Markdown, which have room for each side's staleness in a further column. */
-export function widePeriods(samples: Samples, verdict: Staleness): PeriodTable {
-  const { columns, periods } = periodTable(samples);
-  const staleNs = ({ side }: Period, name: OperationClass | undefined): number | null =>
-    side === undefined || name === undefined ? null : sideStalenessNs(name, side, samples, verdict);
+/** Null unless the table has latencies that are the highest among several members. */
+export function highestText(periods: readonly Period[]): string | null {
+  const isHighest = ({ group, rows }: Period): boolean =>
+    group?.isHighest === true && !rows.every(([, one]) => isState(one));
+  const names = new Set(periods.filter(isHighest).map(({ name, who = name }) => who));
+  return names.size === 0
+    ? null
+    : `For ${[...names].join(" and for ")}, each latency is the highest of any one member.`;
+}
+
+/** The table for a page or Markdown, which have room for each group's staleness in a further column. */
+export function widePeriods(samples: Samples, verdict: ReadFindings): PeriodTable {
+  const { columns, periods } = periodTable(samples, verdict);
+  const staleNs = ({ group, who }: Period, name: OperationClass | undefined): number | null =>
+    group === undefined || who === undefined || name === undefined ? null : behindNsOf(group.members, name);
   if (periods.every((period) => SERIALIZABLE_CLASSES.every((name) => staleNs(period, name) === null)))
     return { columns, periods };
   const withStaleness = (period: Period): Period => {
@@ -193,19 +218,6 @@ export function widePeriods(samples: Samples, verdict: Staleness): PeriodTable {
     return { ...period, rows };
   };
   return { columns: [...columns, STALENESS_COLUMN], periods: periods.map(withStaleness) };
-}
-
-/** The measure `staleness` over the table's time on one side. Null if no read of the class succeeded there. */
-function sideStalenessNs(
-  name: OperationClass,
-  side: Side,
-  { stretches = [] }: Samples,
-  { sideStaleness = [] }: Staleness,
-): number | null {
-  const shown = new Set(stretches.flatMap((one) => (one.loop === "open" && one.sides !== undefined ? one.name : [])));
-  const rows = stalenessOf(name, sideStaleness).filter((row) => row.side === side && shown.has(row.window));
-  if (rows.length === 0) return null;
-  return rows.reduce((ns, row) => Math.max(ns, row.worstNs), 0);
 }
 
 function stalenessText(ns: number): string {
@@ -227,8 +239,4 @@ export function classesOf(intervals: readonly Pick<IntervalRow, "classes">[]): r
     ...OPERATION_CLASSES.filter((name) => isRead(name) && sent.some((names) => names.includes(name))),
     ...OPERATION_CLASSES.filter((name) => writes.includes(name)),
   ];
-}
-
-export function errorRate({ ok, failed, unknown }: RequestSummary): string {
-  return formatShare(failed + unknown, ok + failed + unknown);
 }

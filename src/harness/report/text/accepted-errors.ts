@@ -3,7 +3,7 @@
 import { formatShare } from "../../model/format.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
-import { errorsOf, requestsOf } from "./measured/periods.ts";
+import { errorsOf, OUTSIDE_FAULTS, requestsOf } from "./requests.ts";
 
 /** For a run that had errors. Null unless it has passed. */
 export function acceptedErrorsText({ healthy, stretches = [] }: Samples, { outcome }: Verdict): string | null {
@@ -16,5 +16,6 @@ export function acceptedErrorsText({ healthy, stretches = [] }: Samples, { outco
   const calm = healthy?.classes ?? stretches.flatMap((one) => (faulted.includes(one) ? [] : one.classes));
   if (errorsOf(calm) === 0) return "Acceptable, because all errors came during a fault or the recovery from it";
   const share = formatShare(errorsOf(calm), requestsOf(calm));
-  return `Acceptable, because ${withinLimit} where no fault excused them; outside faults, ${share} failed`;
+  const when = healthy === undefined ? "outside faults" : OUTSIDE_FAULTS;
+  return `Acceptable, because ${withinLimit} where no fault excused them; ${when}, ${share} failed`;
 }

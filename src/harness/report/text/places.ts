@@ -7,6 +7,7 @@ import type { Samples } from "../../model/samples.ts";
 import { isWorkloadSubject } from "../../model/timings.ts";
 import { withCaveat } from "./indicative.ts";
 import { metricWords } from "./metric-change.ts";
+import { OUTSIDE_FAULTS } from "./requests.ts";
 
 /** A place stands out if its value is this many times the pooled one, and higher by the measure's margin. */
 const FACTOR = 1.5;
@@ -53,7 +54,7 @@ export function worstPlaceTexts(
     const [worst] = outliers.sort((a, b) => b.metric.value - a.metric.value || Number(b.isSite) - Number(a.isSite));
     if (worst === undefined) return [];
     const { metric, pooled, where } = worst;
-    const when = where === HEALTHY ? " outside faults" : "";
+    const when = where === HEALTHY ? ` ${OUTSIDE_FAULTS}` : "";
     // Without its subject, the pooled outage would seem to contradict a longer one of a single class, such as puts.
     const { what, place } = splitMetricName(metric.name) ?? {};
     const isTotal = measure === "outage" && what === "request";

@@ -1,11 +1,24 @@
 /** Says how requests and watches fared, in the same words in every table, tile and progress line. */
+import { sum } from "../../../base/sum.ts";
 import { HELD_MIN_NS } from "../../metrics/fault-service.ts";
 import { plural } from "../../model/format.ts";
-import type { SideSummary } from "../../model/samples.ts";
+import type { RequestSummary, SideSummary } from "../../model/samples.ts";
 import type { ScopeSummary } from "../../model/stored-run.ts";
 
 export const UNAVAILABLE = "unavailable";
 export const NO_EVENTS = "no events";
+/** When the interval `healthy` was. */
+export const OUTSIDE_FAULTS = "outside faults and recovery";
+
+type Outcomes = Pick<RequestSummary, "ok" | "failed" | "unknown">;
+
+export function errorsOf(summaries: readonly Outcomes[]): number {
+  return sum(summaries.map(({ failed, unknown }) => failed + unknown));
+}
+
+export function requestsOf(summaries: readonly Outcomes[]): number {
+  return errorsOf(summaries) + sum(summaries.map(({ ok }) => ok));
+}
 
 /** Whether nothing succeeded during the faults. */
 export function isUnavailable(

@@ -6,7 +6,7 @@ import { CALL_ERRORS, SYMPTOMS } from "../../model/app-samples.ts";
 import type { EpochFacts } from "../../model/epochs.ts";
 import { GROWTH_MEASURES } from "../../model/growth.ts";
 import { OPERATION_CLASSES } from "../../model/operations.ts";
-import { CONDITIONS, type Samples, STALL_CAUSES } from "../../model/samples.ts";
+import { CONDITIONS, type Samples, SERVICE_STATES, STALL_CAUSES } from "../../model/samples.ts";
 import { COUNTERS, type ServerSamples } from "../../model/server.ts";
 import { SIDES } from "../../model/sides.ts";
 import { type Format, format, number, numbers, text, texts, timestamp } from "./format.ts";
@@ -38,7 +38,9 @@ const requests = z.object({
   dropped: number.optional(),
   backpressure: number.optional(),
   unfinishedNs: number.optional(),
-  inFaults: z.object({ okPerSecond: number, isUnavailable: z.boolean() }).optional(),
+  inFaults: z
+    .object({ okPerSecond: number, isUnavailable: z.boolean(), isUnproven: z.literal(true).optional() })
+    .optional(),
   perSecond: number,
   unthrottledPerSecond: number.nullish(),
   latency,
@@ -74,11 +76,21 @@ const side = place.extend({
   peakBytes: number.optional(),
 });
 
+const memberWatch = z.object({
+  member: text,
+  side: z.enum(SIDES),
+  state: z.enum(SERVICE_STATES),
+  delivery: latency,
+  behindNs: number,
+});
+
 const interval = z.object({
   durationNs: number,
   ...requestMeasurements,
   places: z.array(place).optional(),
   sides: z.array(side).optional(),
+  memberSides: z.array(place.extend({ side: z.enum(SIDES), durationNs: number })).optional(),
+  memberWatches: z.array(memberWatch).optional(),
   watchDelivery: latency,
   watchLag: latency.optional(),
   isWatchSilent: z.literal(true).optional(),
@@ -160,7 +172,6 @@ const overview = interval.extend({
   writeOutage: span.nullable(),
   faultOutages: z.array(span.extend({ fault: text })),
   conditions: z.partialRecord(z.enum(CONDITIONS), interval).optional(),
-  faultsWithoutSides: interval.optional(),
 });
 
 const counts = z.object({ ok: number, errors: number });

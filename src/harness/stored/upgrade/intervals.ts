@@ -7,13 +7,13 @@ import {
   CONDITIONS,
   type Condition,
   type LatencySummary,
+  NO_LATENCY,
   type Overview,
   type Samples,
 } from "../../model/samples.ts";
 import type { ConditionSummary, IntervalRow, Scope, ScopeSummary } from "../../model/stored-run.ts";
 
 const WINDOW_CONDITIONS = { before: "healthy", during: "faults", after: "recovery" } as const;
-const NO_LATENCY: LatencySummary = { count: 0, p50Ns: null, p99Ns: null, p999Ns: null, maxNs: null };
 
 interface ConditionedRow extends IntervalRow {
   /** Null if the run did not store when the interval was. */

@@ -18,7 +18,7 @@ import { RUN_FILES } from "../../../stored/run-files.ts";
 import type { Section } from "../../document/frame.ts";
 import { type Html, html } from "../../document/html.ts";
 import { wallClockText } from "../../plot/scale.ts";
-import { isStaleLinearizableRead } from "../../text/measured/read-cost.ts";
+import { isStaleLinearizableRead } from "../../text/measured/stale-reads.ts";
 import { type PageCommands, pageCommand, repeatingCommand } from "../commands.ts";
 import type { Answer } from "../first-screen.ts";
 import { consentAdvice, withCode } from "../repeat.ts";

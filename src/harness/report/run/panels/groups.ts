@@ -1,16 +1,20 @@
 /** Decides which members share a line in the panels of a run's page. */
 
 import { partitionPoint } from "../../../../base/partition-point.ts";
-import { type Interval, isHitIn, type Span, splitIntoIntervals, timedPhases } from "../../../metrics/intervals.ts";
+import { type Interval, type Span, sideIn, splitIntoIntervals, timedPhases } from "../../../metrics/intervals.ts";
 import { REJOINING_NS } from "../../../metrics/splits.ts";
 import { membersAfter } from "../../../model/membership.ts";
-import type { Side } from "../../../model/sides.ts";
 import type { StoredRun } from "../../../model/stored-run.ts";
-import type { LegendKey } from "../../plot/model.ts";
-import { hitName, SIDE_NAMES } from "../../text/sides.ts";
+import { type LegendKey, seriesColour } from "../../plot/model.ts";
+import type { MemberService } from "../../service/members.ts";
+import type { FaultPeriod } from "../../service/periods.ts";
+import { groupName } from "../../text/groups.ts";
+import { SIDE_NAMES } from "../../text/sides.ts";
 
-const COLOURS: Readonly<Record<Side, string>> = { hit: "var(--fault)", others: "var(--heat)" };
+const WORSE_COLOURS = ["var(--fault)", "var(--series-1)"] as const;
+const BEST_COLOUR = "var(--heat)";
 const ALL_MEMBERS = "all members";
+const WORSE_MEMBERS = "whichever members served worse";
 
 export interface MemberGroup extends LegendKey {
   readonly membersIn: (span: Span) => readonly string[];
@@ -35,54 +39,49 @@ export function loadedSpans(events: StoredRun["events"]): ReadonlyMap<string, Sp
 }
 
 /**
- * The two sides, or all members if no fault had sides. If the faults hit different members in turn, a member is on the
- * hit side until it has rejoined, so that its backlog does not show among the others. During a fault without sides,
- * a third group of all members replaces both.
+ * The groups of members that served alike, if the faults divided them in only one way. Otherwise one line has whichever
+ * members fared worst at the time. A member stays on it until it has rejoined, so that its backlog does not show among
+ * the others.
  */
-export function memberGroups({ plan, events, samples, charted }: StoredRun): readonly MemberGroup[] {
-  const sides = samples.overview?.sides;
-  if (sides === undefined) return [{ label: ALL_MEMBERS, colour: COLOURS.others, membersIn: () => charted.members }];
-  const placed = sides.flatMap(({ members }) => members);
-  const all = [...new Set(placed)];
-  const intervals = splitIntoIntervals(timedPhases(plan.phases, events, samples.durationNs), events, all);
-  const recentIn = ({ startNs, endNs }: Span): readonly Interval[] =>
-    intervals.slice(
+export function memberGroups(run: StoredRun, periods: readonly FaultPeriod[]): readonly MemberGroup[] {
+  const { plan, events, samples, charted } = run;
+  const all = [...new Set([...charted.members, ...Object.keys(charted.buckets[0]?.watch ?? {})])];
+  const divided = periods.filter(({ groups, isTransition }) => groups.length > 1 && !isTransition);
+  const [first] = divided;
+  if (first === undefined) return [{ label: ALL_MEMBERS, colour: BEST_COLOUR, membersIn: () => all }];
+  const isFixed = first.groups.every(({ members }) => members.every(({ side }) => side === null));
+  if (isFixed && divided.every((period) => divisionOf(period) === divisionOf(first)))
+    return first.groups.map((group, i) => ({
+      label: groupName(group, first),
+      colour: i === first.groups.length - 1 ? BEST_COLOUR : (WORSE_COLOURS[i] ?? seriesColour(i)),
+      membersIn: () => group.members.flatMap(({ member }) => member ?? []),
+    }));
+  const timed = timedPhases(plan.phases, events, samples.durationNs);
+  const intervals = splitIntoIntervals(timed, events, samples.initialMembers ?? all);
+  const worseByName = new Map(periods.map((period) => [period.summary.name, worseMembersOf(period)]));
+  const worseIn = ({ startNs, endNs }: Span): readonly string[] => {
+    const recent = intervals.slice(
       partitionPoint(intervals, (one) => one.endNs + REJOINING_NS <= startNs),
       partitionPoint(intervals, (one) => one.startNs < endNs),
     );
-  const sidesIn = (span: Span): Readonly<Record<Side, readonly string[]>> => {
-    const recent = recentIn(span);
-    const hit = all.filter((member) => recent.some((interval) => isHitIn(interval, member)));
-    const serving = recent.at(-1)?.split?.others ?? all;
-    return { hit, others: serving.filter((member) => !hit.includes(member)) };
+    const isWorse = (name: string, interval: Interval): boolean =>
+      (worseByName.get(interval.name) ?? []).some(
+        ({ member, side }) => member === name && (side === null || side === sideIn(interval, name)),
+      );
+    return all.filter((name) => recent.some((interval) => isWorse(name, interval)));
   };
-  const areFixed = all.length === placed.length;
-  const isPooled = (span: Span): boolean => lacksSides(recentIn(span));
-  const faults = new Set(intervals.flatMap((one) => one.faults)).size;
-  const ofSides = sides.map(({ name, members }) => ({
-    label: name === "hit" ? hitName(sides, faults) : SIDE_NAMES[name],
-    colour: COLOURS[name],
-    membersIn: (span: Span) => {
-      if (isPooled(span)) return [];
-      return areFixed ? members : sidesIn(span)[name];
-    },
-  }));
-  const isEverPooled = intervals.some(({ phase, endNs }) => phase.measured && isPooled({ startNs: endNs, endNs }));
-  if (!isEverPooled) return ofSides;
-  // The line takes one more point at each end, because a gap between it and the sides would read as an outage.
-  const membersIn = (span: Span): readonly string[] => (withNeighbours(span).some(isPooled) ? all : []);
-  return [...ofSides, { label: ALL_MEMBERS, colour: "var(--ink)", membersIn }];
+  const othersIn = (span: Span): readonly string[] => [...new Set(all).difference(new Set(worseIn(span)))];
+  return [
+    { label: WORSE_MEMBERS, colour: WORSE_COLOURS[0], membersIn: worseIn },
+    { label: SIDE_NAMES.others, colour: BEST_COLOUR, membersIn: othersIn },
+  ];
 }
 
-/** Whether the latest fault hit all members or none. One that merely outlasts a partition lets its sides rejoin. */
-function lacksSides(recent: readonly Interval[]): boolean {
-  const latest = recent.findLast(({ faults }) => faults.length > 0);
-  if (latest === undefined) return false;
-  const withSides = recent.flatMap(({ split, faults }) => (split === undefined ? [] : faults));
-  return latest.faults.some((fault) => !withSides.includes(fault));
+function divisionOf({ groups }: FaultPeriod): string {
+  return JSON.stringify(groups.map(({ members }) => members.map(({ member, side }) => [member, side])));
 }
 
-function withNeighbours({ startNs, endNs }: Span): readonly Span[] {
-  const lengthNs = endNs - startNs;
-  return [-lengthNs, 0, lengthNs].map((shiftNs) => ({ startNs: startNs + shiftNs, endNs: endNs + shiftNs }));
+/** All but those that fared best, and those too if they stopped serving something. */
+function worseMembersOf({ groups }: FaultPeriod): readonly MemberService[] {
+  return groups.flatMap(({ members, stopped }, i) => (i < groups.length - 1 || stopped.length > 0 ? members : []));
 }

@@ -1,4 +1,4 @@
-/** The charts of a run with faults, with a line for each side: a few large ones to open on, and all of them below. */
+/** The charts of a run with faults, with a line for the members that served alike: a few to open on, and all below. */
 
 import { capitalize, clip, plural } from "../../../model/format.ts";
 import {
@@ -17,6 +17,8 @@ import { keysOf } from "../../plot/draw.ts";
 import { plotGroup } from "../../plot/figure.ts";
 import { overlaps } from "../../plot/layer.ts";
 import type { Axis, Band, LinePlot } from "../../plot/model.ts";
+import type { ReadFindings } from "../../service/members.ts";
+import { faultPeriodsOf } from "../../service/periods.ts";
 import { READ_NOUNS } from "../../text/measured/read-cost.ts";
 import type { Featured } from "../lead-plots.ts";
 import { classesOf, WATCH_LABEL } from "../periods.ts";
@@ -26,7 +28,7 @@ import { classPlots, deliveryPlots } from "./plots.ts";
 
 /** With the watches, these fill two rows. The two modes of ranges get one more. */
 const CLASSES_MAX = 3;
-const LEADING_MAX = 3;
+const LEADING_MAX = 4;
 const LEADING_HEIGHT = 190;
 const NAMED_FAULTS_MAX = 2;
 const NAME_MAX_CHARACTERS = 40;
@@ -40,11 +42,16 @@ export const PANEL_STYLE = `
 .panel .plot { padding: 0 16px 0 4px; --gutter: 50px; } .panel figcaption { margin: 0 8px 10px; }
 .panel .plot h3 { font-size: 13px; font-weight: 400; color: var(--soft); }
 :is(.panel, .leading .plot) :is(.keys, .labels) { display: none; } :is(.panel, .leading) .canvas svg { clip-path: inset(-1px -1px -4px); }
-.leading .plots.compact { margin: 0; } .leading .plot { padding: 8px 20px 4px 10px; --gutter: 46px; } .leading .canvas .curve { stroke-width: 2; }
+.leading .plots.compact { margin: 0; }
+@media screen and (min-width: 560px) { .leading .plots.compact:has(> :nth-child(4)) { grid-template-columns: repeat(2, 1fr); } }
+@media screen and (min-width: 1000px) { .leading .plots.compact:has(> :nth-child(4)) { grid-template-columns: repeat(4, 1fr); } }
+ .leading .plot { padding: 8px 20px 4px 10px; --gutter: 46px; } .leading .canvas .curve { stroke-width: 2; }
 .leading figcaption { margin: 0 0 12px 4px; } .leading .plot h3 { display: block; }
 .panel-keys .keys { margin: 8px 0 6px; } .panel-keys .election { margin-right: 12px; white-space: nowrap; } .panel-keys .keys .band { height: 12px; background: var(--band); border-top: 2px solid var(--band-edge); vertical-align: -1px; }
 .panel-keys .keys .note { width: 0; height: 12px; border: 0; border-left: 1px dashed; vertical-align: -1px; }
 `;
+
+type JudgedRun = StoredRun & { readonly verdict: ReadFindings };
 
 /** Each list of plots has a rate, and then a latency or a lag. */
 interface Panels {
@@ -55,11 +62,10 @@ interface Panels {
 }
 
 /**
- * What the first screen shows of the faults: who served each read mode, and how far the watchers fell behind. Writes
- * fill any room that is left. A featured class comes first, and the read modes then precede the watchers. Null without
- * panels.
+ * What the first screen shows of the faults: what the two read modes cost, who stopped serving, and how far the
+ * watchers fell behind. Without both modes, each class has its rate. A featured class comes first. Null without panels.
  */
-export function leadPanels(run: StoredRun, whole: Axis, featured?: Featured): Html | null {
+export function leadPanels(run: JudgedRun, whole: Axis, featured?: Featured): Html | null {
   const panels = panelsOf(run, { ...whole, id: "leading" }, featured?.what);
   if (panels === null) return null;
   const titled = (plot: LinePlot | undefined, title: string, caption: string): readonly LinePlot[] =>
@@ -67,16 +73,26 @@ export function leadPanels(run: StoredRun, whole: Axis, featured?: Featured): Ht
       ? []
       : [{ ...plot, id: `leading-${plot.id}`, title, caption, height: LEADING_HEIGHT }];
   const shown = panels.requests.map(({ name }) => name);
-  const requests = panels.requests.flatMap(({ name, plots: [rate, latency] }) => {
-    const title = plainTitle(name, shown);
-    const isDetailed = (name === featured?.what && featured.isLatency) || panels.requests.length === 1;
-    return [
-      ...titled(rate, title, "successes per second and member"),
-      ...(isDetailed ? titled(latency, title, "mean latency") : []),
-    ];
-  });
+  const plotsOf = (name: OperationClass): readonly LinePlot[] =>
+    panels.requests.find((one) => one.name === name)?.plots ?? [];
+  const rateOf = (name: OperationClass): readonly LinePlot[] =>
+    titled(plotsOf(name)[0], plainTitle(name, shown), "successes per member");
+  const latencyOf = (name: OperationClass): readonly LinePlot[] =>
+    titled(plotsOf(name)[1], plainTitle(name, shown), "mean latency of successes");
+  const modes = kindsInBothModes(shown).slice(0, 1).flatMap(readClasses);
+  const covers = latencyRange(modes.flatMap(latencyOf));
+  const costs = modes.flatMap(latencyOf).map((plot) => ({ ...plot, covers }));
+  const first = shown.filter((name) => name === featured?.what);
+  const requests = [
+    ...first.flatMap((name) => (featured?.isLatency && !modes.includes(name) ? latencyOf(name) : [])),
+    ...first.flatMap(rateOf),
+    ...costs,
+    // The latencies already show whether serializable reads went on.
+    ...shown.filter((name) => !first.includes(name) && name !== modes[1]).flatMap(rateOf),
+    ...(shown.length === 1 && featured?.isLatency !== true ? shown.flatMap(latencyOf) : []),
+  ];
   const [, lag] = panels.watches;
-  const watches = titled(lag, "How far watchers were behind", lag?.title ?? "");
+  const watches = titled(lag, "Lag of the watchers", lag?.title ?? "");
   const room = LEADING_MAX - (featured === undefined ? watches.length : 0);
   const plots = [...requests.slice(0, room), ...watches].slice(0, LEADING_MAX);
   const charts = plotGroup(panels.axis, plots, { compact: true });
@@ -92,7 +108,7 @@ function plainTitle(name: OperationClass, shown: readonly OperationClass[]): str
 }
 
 /** A panel each for the read modes, the writes and the watches, with their rates and their latencies. */
-export function faultPanels(run: StoredRun, whole: Axis): Html | null {
+export function faultPanels(run: JudgedRun, whole: Axis): Html | null {
   const panels = panelsOf(run, { ...whole, id: "panels" });
   if (panels === null) return null;
   const { axis, legend, requests, watches } = panels;
@@ -107,7 +123,7 @@ export function faultPanels(run: StoredRun, whole: Axis): Html | null {
 }
 
 /** Null if no fault met the measured load, and for runs of releases up to 0.4.0, which lack the data. */
-function panelsOf(run: StoredRun, whole: Axis, featured?: string): Panels | null {
+function panelsOf(run: JudgedRun, whole: Axis, featured?: string): Panels | null {
   const { samples, charted, events } = run;
   const { overview } = samples;
   const buckets = charted.buckets.filter(({ loop }) => loop === overview?.loop);
@@ -115,7 +131,10 @@ function panelsOf(run: StoredRun, whole: Axis, featured?: string): Panels | null
   if (overview?.conditions?.faults === undefined || first?.completed?.successes === undefined) return null;
   const timeline = { ...charted, buckets };
   const axis = { ...whole, from: first.startNs, to: (buckets.at(-1) as TimeBucket).endNs };
-  const groups = memberGroups(run);
+  const groups = memberGroups(
+    run,
+    faultPeriodsOf(samples, run.verdict).filter(({ summary }) => summary.loop === overview.loop),
+  );
   const spans = loadedSpans(events);
   const sent = classesOf([overview.conditions.faults]);
   const classes = new Set([

@@ -1,4 +1,4 @@
-/** The small charts of each read mode, the writes and the watches, with a line for each side of the faults. */
+/** The small charts of each read mode, the writes and the watches, with a line for each group of members. */
 
 import { sum } from "../../../../base/sum.ts";
 import type { Span } from "../../../metrics/intervals.ts";

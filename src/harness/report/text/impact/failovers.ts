@@ -10,6 +10,8 @@ import { formatCount, formatDuration, plural } from "../../../model/format.ts";
 import { joinMetricName, UNPROVOKED_METRIC, WHOLE_RUN } from "../../../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../../model/operations.ts";
 import type { NamedIntervalSummary, Samples } from "../../../model/samples.ts";
+import { ALL_OF } from "../../service/baseline.ts";
+import { byName } from "../../service/members.ts";
 import { nameForThresholds, whenText } from "./context.ts";
 
 /** An outage this long is an incident even if a long election timeout explains it. */
@@ -25,6 +27,8 @@ export function writePauseText(samples: Samples): string | null {
   const { overview, stretches = [] } = samples;
   const longest = overview?.writeOutage ?? null;
   const outage = samples.outage ?? longest;
+  const { writers, isAll, isOfEach } = writePauseOf(outage, samples);
+  const through = isAll ? null : ALL_OF.format(writers);
   if (outage === null) {
     const hasWritten = stretches.some(
       ({ loop, faults, classes }) =>
@@ -32,11 +36,47 @@ export function writePauseText(samples: Samples): string | null {
         faults.length > 0 &&
         classes.some((one) => OPERATIONS[one.class].request !== "get" && one.ok > 0),
     );
-    return hasWritten && overview?.writeOutage === null ? "Writes never paused on all members at once" : null;
+    if (!hasWritten || overview?.writeOutage !== null) return null;
+    return through === null
+      ? "Writes never paused on all members at once"
+      : `Writes through ${through} never paused${writers.length > 1 ? " at once" : ""}`;
   }
   const earlier = longest !== null && lengthOf([longest]) > lengthOf([outage]) ? longest : null;
   const before = earlier === null ? "" : `, and before the faults for ${spanText(earlier, samples)}`;
-  return `Writes paused on all members for ${spanText(outage, samples)}${notableText(outage, samples)}${before}`;
+  const paused = through === null ? "Writes paused on all members" : `Writes, which went only to ${through}, paused`;
+  return `${isOfEach ? paused : "No member acknowledged a write"} for ${spanText(outage, samples)}${notableText(outage, samples)}${before}`;
+}
+
+/** Of whom the sentence on the longest gap between two writes is true. */
+interface WritePause {
+  /** The members that were asked to write around that time. Empty if the run did not measure its members apart. */
+  readonly writers: readonly string[];
+  /** Whether that is every member. */
+  readonly isAll: boolean;
+  /** Whether each of them had such an outage. One member's errors alone make an outage of every gap between writes. */
+  readonly isOfEach: boolean;
+}
+
+/** Without an `outage`, it covers all open-loop time. */
+export function writePauseOf(outage: Span | null, { stretches = [], initialMembers = [] }: Samples): WritePause {
+  // Only the first start of a repeated interval is known.
+  const isNear = ({ startNs, durationNs, occurrences }: NamedIntervalSummary): boolean =>
+    outage === null || (startNs < outage.endNs && (occurrences !== undefined || startNs + durationNs > outage.startNs));
+  const places = stretches
+    .filter((one) => one.loop === "open" && isNear(one))
+    .flatMap(({ places = [] }) => places.filter(({ name, members }) => members.includes(name)));
+  const writes = places.flatMap(({ name, classes, outagesNs }) =>
+    classes.flatMap((one) => (OPERATIONS[one.class].request === "get" ? [] : { name, outageNs: outagesNs[one.class] })),
+  );
+  const writers = [...new Set(writes.map(({ name }) => name))].sort(byName);
+  // A member's own outage may begin a little later, if it got no request before a fault.
+  const hasPaused = (writer: string): boolean =>
+    outage === null ||
+    writes.some(
+      ({ name, outageNs }) => name === writer && outageNs !== undefined && outageNs >= lengthOf([outage]) / 2,
+    );
+  const isAll = writers.length === 0 || writers.length >= initialMembers.length;
+  return { writers, isAll, isOfEach: writers.every(hasPaused) };
 }
 
 /** Such as "1.21 s, starting 5.0 s into the run". */

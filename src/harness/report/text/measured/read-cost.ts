@@ -7,18 +7,23 @@ import {
   comparedKinds,
   kindsInBothModes,
   OPERATIONS,
+  type OperationClass,
   type ReadKind,
   readClasses,
   readModeOf,
 } from "../../../model/operations.ts";
 import type { ClassSummary, IntervalSummary, Samples } from "../../../model/samples.ts";
-import type { CheckResult, Finding, Verdict } from "../../../model/verdict.ts";
+import type { Verdict } from "../../../model/verdict.ts";
+import type { Baseline, Measured } from "../../service/baseline.ts";
 import { onlyClassOf } from "../comparison.ts";
 import { peakText } from "../limit.ts";
-import { type Baseline, errorsOf, type Measured } from "./periods.ts";
+import { errorsOf } from "../requests.ts";
+import { staleReads } from "./stale-reads.ts";
 
 /** Medians that are closer than this share of the smaller one differ by chance. */
 const SAME_SHARE = 0.05;
+/** A member whose median is this many times another's, and longer by the margin, is not hidden in one value. */
+const UNEVEN = { factor: 2, marginNs: 2e6 } as const;
 const MAY_BE_STALE = " (may be stale)";
 /** What the sentences call one read of each kind. */
 export const READ_NOUNS: Readonly<Record<ReadKind, string>> = { get: "read", range: "range read" };
@@ -52,9 +57,26 @@ function mediansText(
     (one) => `a ${readModeOf(one.class)} ${READ_NOUNS[kind]}${OPERATIONS[one.class].serializable ? stale : current}`,
   );
   const [firstNs, secondNs] = reads.map(({ latency }) => latency.p50Ns) as [number, number?];
-  const median = `${subject} took ${formatDuration(firstNs)} at the median`;
-  const text = secondNs === undefined ? median : `${median}, ${differenceText(firstNs, secondNs)} ${other}`;
+  const [first, second] = reads.map((one) => unevenText(one.class, summary));
+  const median = `${subject} took ${first ?? formatDuration(firstNs)} at the median`;
+  const against = (ns: number): string =>
+    !first && !second && areSame(firstNs, ns) ? "about as long as" : `against ${second ?? formatDuration(ns)} for`;
+  const text = secondNs === undefined ? median : `${median}, ${against(secondNs)} ${other}`;
   return capitalize(`${when === null ? "" : `${when}, `}${text}${doubtText(summary, reads)}`);
+}
+
+/** Such as "1.20 ms (n1) to 81.0 ms (n3)". Null if the members' medians are close enough for one value. */
+function unevenText(name: OperationClass, { places = [] }: Measured): string | null {
+  const medians = places
+    .filter((place) => place.members.includes(place.name))
+    .flatMap((place) => {
+      const ns = place.classes.find((one) => one.class === name)?.latency.p50Ns ?? null;
+      return ns === null ? [] : { member: place.name, ns };
+    })
+    .sort((a, b) => a.ns - b.ns);
+  const [low, high] = [medians[0], medians.at(-1)];
+  if (!low || !high || high.ns < Math.max(UNEVEN.factor * low.ns, low.ns + UNEVEN.marginNs)) return null;
+  return [low, high].map(({ member, ns }) => `${formatDuration(ns)} (${member})`).join(" to ");
 }
 
 /** Whether the run measured nothing but one closed loop of each read mode, of gets, of ranges or of both. */
@@ -85,22 +107,8 @@ function peaksText(kind: ReadKind, samples: Samples, [current, stale]: Freshness
   return `In closed loops, linearizable ${reads}${current} reached ${strict}, against ${local} for serializable ${reads}${stale}${caveat}`;
 }
 
-/** The findings in which a linearizable read returned an old value. */
-export function staleReads({ checks }: Verdict): readonly Finding[] {
-  return checks.flatMap((check) => check.findings.filter((finding) => isStaleLinearizableRead(check, finding)));
-}
-
-export function isStaleLinearizableRead(
-  check: Pick<CheckResult, "check"> | null,
-  finding: { readonly class?: Finding["class"] | undefined },
-): boolean {
-  return check?.check === "linearizable" && finding.class === "stale read";
-}
-
-function differenceText(ns: number, otherNs: number): string {
-  const difference = Math.abs(ns - otherNs);
-  if (difference < SAME_SHARE * Math.min(ns, otherNs)) return "about as long as";
-  return `against ${formatDuration(otherNs)} for`;
+function areSame(ns: number, otherNs: number): boolean {
+  return Math.abs(ns - otherNs) < SAME_SHARE * Math.min(ns, otherNs);
 }
 
 /** The clause that says which of the medians of `reads` may be too high. Empty if none is in doubt. */

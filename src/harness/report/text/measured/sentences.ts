@@ -2,8 +2,9 @@
 
 import type { Samples } from "../../../model/samples.ts";
 import type { Verdict } from "../../../model/verdict.ts";
+import { baselineOf } from "../../service/baseline.ts";
+import { faultPeriodsOf, leadingPeriodOf } from "../../service/periods.ts";
 import { writePauseText } from "../impact/failovers.ts";
-import { baselineOf, leadingFaultOf } from "./periods.ts";
 import { readCostTexts } from "./read-cost.ts";
 import { calmServiceText, faultServiceText } from "./service.ts";
 
@@ -13,8 +14,8 @@ import { calmServiceText, faultServiceText } from "./service.ts";
  */
 export function measuredSentences(samples: Samples, verdict: Verdict): readonly string[] {
   const baseline = baselineOf(samples);
-  const fault = leadingFaultOf(samples, verdict, baseline);
-  const service = fault === null ? calmServiceText(baseline, verdict) : faultServiceText(fault, samples, verdict);
+  const fault = leadingPeriodOf(faultPeriodsOf(samples, verdict), samples);
+  const service = fault === null ? calmServiceText(baseline, verdict) : faultServiceText(fault, baseline, samples);
   const texts = [...readCostTexts(baseline, samples, verdict), service, writePauseText(samples)];
   return texts.flatMap((text) => (text === null ? [] : `${text}.`));
 }

@@ -1,71 +1,83 @@
 /** Says what the members served: each read mode, writes and watches, and how stale the serializable reads became. */
 
 import { capitalize, formatDuration, formatShare } from "../../../model/format.ts";
+import { RELIST } from "../../../model/metric.ts";
 import {
   comparedKinds,
   OPERATIONS,
   type OperationClass,
-  readClass,
   readModeOf,
   SERIALIZABLE_CLASSES,
 } from "../../../model/operations.ts";
-import type { ClassSummary, Samples, SideSummary } from "../../../model/samples.ts";
+import type { Samples } from "../../../model/samples.ts";
+import { isWorkloadSubject, type WorkloadSubject } from "../../../model/timings.ts";
 import { stalenessOf, type Verdict } from "../../../model/verdict.ts";
-import { isUnavailable, silenceText } from "../requests.ts";
-import { hitName, SIDE_NAMES } from "../sides.ts";
-import {
-  ALL_OF,
-  type Baseline,
-  errorsOf,
-  type FaultPeriod,
-  type Measured,
-  requestsOf,
-  stalenessNs,
-} from "./periods.ts";
-import { READ_NOUNS, staleReads } from "./read-cost.ts";
+import { ALL_OF, type Baseline } from "../../service/baseline.ts";
+import { type Clause, clausesOf, type ServedClaim, type Spread } from "../../service/claims.ts";
+import { type FaultSummary, type ServiceKind, stalenessNs } from "../../service/members.ts";
+import type { FaultPeriod } from "../../service/periods.ts";
+import { groupName, memberNames } from "../groups.ts";
+import { READ_NOUNS } from "./read-cost.ts";
 
-/** A smaller share of errors is left to the tables. */
-const ERRORS_MIN = 0.01;
 const ANY_OF = new Intl.ListFormat("en-GB", { type: "disjunction" });
-const NOT_HIT = "the members that were not hit";
-const WRITES = "writes";
-const EVENTS = "watch events";
+/** A member that stopped more kinds than this, and had no other, "served nothing". */
+const STOPPED_LISTED_MAX = 4;
+const WORKLOAD_NOUNS: Readonly<Record<WorkloadSubject, string>> = {
+  list: "lists",
+  "list-unpaged": "unpaginated lists",
+  grant: "lease grants",
+  keepalive: "keepalives",
+  revoke: "lease revocations",
+  handover: "lock handovers",
+};
 
-/** How one kind of request, or the watches, fared on some members. */
-interface Service {
-  readonly name: string;
-  readonly isStopped: boolean;
-  /** Null if there were too few samples. Of writes, it is that of the most frequent class. */
-  readonly medianNs: number | null;
-  /** What qualifies the service, such as "up to 3.12 s stale". */
-  readonly remarks: readonly string[];
+type NounOf = (kind: ServiceKind) => string;
+
+/** Null if no member is known to have served or stopped anything. */
+export function faultServiceText(period: FaultPeriod, baseline: Baseline | null, samples: Samples): string | null {
+  const sent = period.summary.classes.map((one) => one.class);
+  const nounOf: NounOf = (kind) => {
+    if (kind === "writes") return kind;
+    if (kind === "events") return "watch events";
+    return isWorkloadSubject(kind) ? WORKLOAD_NOUNS[kind] : (readsName(kind, sent) ?? "reads on new connections");
+  };
+  const clauses = clausesOf(period).map((clause) => {
+    const predicate = clause.isBrief ? briefText(clause, nounOf) : fullText(clause, nounOf);
+    return `${groupName(clause.group, period, clause.members)} ${predicate}`;
+  });
+  return clauses.length === 0 ? null : `During ${periodText(period.summary, baseline, samples)}, ${clauses.join("; ")}`;
 }
 
-/** Null if the period had no reads, writes or watches. */
-export function faultServiceText(period: FaultPeriod, samples: Samples, verdict: Verdict): string | null {
-  const { when, summary, faults } = period;
-  const { initialMembers, overview } = samples;
-  const hadPause = overview?.faultOutages.some(({ fault }) => faults.includes(fault)) === true;
-  const [hit, others] = (["hit", "others"] as const).map((name) => summary.sides?.find((side) => side.name === name));
-  const servicesOn = (side?: SideSummary): readonly Service[] => servicesOf(period, side, verdict);
-  // The load may have gone to only one of the sides.
-  const clauses = [
-    hit && serviceText(hitName(summary.sides ?? [], faults.length), servicesOn(hit)),
-    others &&
-      (hit?.classes.length
-        ? othersText(others, servicesOn(others), hadPause)
-        : serviceText(NOT_HIT, servicesOn(others))),
-    summary.sides === undefined &&
-      serviceText(initialMembers?.length === 1 ? "the member" : "the members", servicesOn()),
-  ].filter((text) => typeof text === "string");
-  return clauses.length === 0 ? null : capitalize(`${when}, ${clauses.join("; ")}`);
+/** Such as "cut alone (1 of 2 faults, 4.00 s)". It has the duration unless that is one occurrence of its faults. */
+function periodText(summary: FaultSummary, baseline: Baseline | null, { stretches = [] }: Samples): string {
+  const { faults, durationNs, occurrences } = summary;
+  if (faults.length === 0) return "the faults";
+  const others = stretches.filter(({ name }) => name !== summary.name);
+  const include = (all: readonly string[], some: readonly string[]): boolean => some.every((one) => all.includes(one));
+  // A lasting delay, or the nemesis of a nested fault, goes without saying if the rest never came without it.
+  const isAround = (fault: string): boolean =>
+    baseline?.faults.includes(fault) === true || faults.some((inner) => inner.startsWith(`${fault}-`));
+  const inner = faults.filter((fault) => !isAround(fault));
+  const isImplied =
+    inner.length > 0 && others.every((one) => !include(one.faults, inner) || include(one.faults, faults));
+  const named = isImplied ? inner : faults;
+  const count = new Set(stretches.flatMap((one) => one.faults)).size - (faults.length - named.length);
+  const isAlone = others.some((one) => one.faults.length > faults.length && include(one.faults, faults));
+  const isPart = others.some((one) => one.faults.some((fault) => named.includes(fault)));
+  const duration = `${formatDuration(durationNs)}${occurrences === undefined ? "" : " in all"}`;
+  const details = [
+    ...(count > named.length ? [`${named.length} of ${count} faults`] : []),
+    ...(isPart || occurrences !== undefined ? [duration] : []),
+  ];
+  const causes = ALL_OF.format(summary.isRelist ? [...named, `a ${RELIST}`] : named);
+  return `${causes}${isAlone ? " alone" : ""}${inParentheses(details)}`;
 }
 
 /** For a run without faults. Null if it had neither serializable reads nor watchers. */
 export function calmServiceText(baseline: Baseline | null, { staleness }: Verdict): string | null {
   const stale = SERIALIZABLE_CLASSES.flatMap((name) => {
     const staleNs = stalenessNs(stalenessOf(name, staleness));
-    return staleNs === null ? [] : `${readsName(name)} were ${staleText(staleNs)}`;
+    return staleNs === null ? [] : `${readsName(name)} were ${behindText(name, staleNs)}`;
   });
   const deliveryNs = baseline?.summary.watchDelivery.p50Ns ?? null;
   const clauses = [
@@ -83,92 +95,62 @@ export function readsName(name: OperationClass, sent: readonly OperationClass[] 
   return `${comparedKinds(sent).includes(read) ? `${readModeOf(name)} ` : ""}${READ_NOUNS[read]}s`;
 }
 
-/** What stopped and what did not. If nothing stopped, the fault can only show in the medians. */
-function serviceText(who: string, services: readonly Service[]): string | null {
-  if (services.length === 0) return null;
-  const stopped = services.filter(({ isStopped }) => isStopped).map(({ name }) => name);
+/** What stopped, and what did not. */
+function fullText({ members, stopped, served, pauseNs }: Clause, nounOf: NounOf): string {
   // What has no median goes last, so that it does not seem to share the next one.
-  const served = services
-    .filter(({ isStopped }) => !isStopped)
-    .sort((a, b) => Number(a.medianNs === null) - Number(b.medianNs === null));
-  const listed = (textOf: (service: Service) => string): string =>
-    ALL_OF.format(served.map((one) => textOf(one) + (one.remarks.length > 0 ? ` (${one.remarks.join(", ")})` : "")));
-  if (stopped.length > 0) {
-    const rest = served.length === 0 ? "" : `, but still served ${listed(({ name }) => name)}`;
-    return `${who} served no ${ANY_OF.format(stopped)}${rest}`;
-  }
-  const first = served.find(({ medianNs }) => medianNs !== null);
-  const timed = (one: Service): string =>
-    one.medianNs === null
-      ? one.name
-      : `${one.name} in ${one === first ? "a median of " : ""}${formatDuration(one.medianNs)}`;
-  return `${who} served ${listed(timed)}`;
-}
-
-/**
- * Beside the hit members, the others need few words, unless some of their service stopped too. `hadPause` says that
- * writes paused on all members, as the next sentence will tell.
- */
-function othersText({ classes }: SideSummary, services: readonly Service[], hadPause: boolean): string | null {
-  if (services.length === 0 || services.some(({ isStopped }) => isStopped))
-    return serviceText(SIDE_NAMES.others, services);
-  const [failed] = errorRemarks(classes, " of requests");
-  const service = hadPause ? "served, apart from a pause" : "kept serving";
-  return `${SIDE_NAMES.others} ${service}${failed === undefined ? "" : ` (${failed})`}`;
-}
-
-/** On one side, or on all members. */
-function servicesOf(period: FaultPeriod, side: SideSummary | undefined, verdict: Verdict): readonly Service[] {
-  const { classes } = side ?? period.summary;
-  const sent = period.summary.classes.map((one) => one.class);
-  const rows = period.reads.filter((row) => row.side === side?.name);
-  const wasViolated = staleReads(verdict).some(
-    ({ byFault = {}, byMember = {} }) =>
-      period.faults.some((fault) => fault in byFault) &&
-      (side === undefined || side.members.some((member) => member in byMember)),
-  );
-  // A finding does not say which kind of read was stale, so the remark goes with the first that is compared.
-  const violated = comparedKinds(sent)
-    .map((kind) => readClass(kind, "linearizable"))
-    .find((name) => wasViolated && sent.includes(name));
-  const reads = classes.flatMap((one): readonly Service[] => {
-    const name = readsName(one.class, sent);
-    if (name === null || requestsOf([one]) === 0) return [];
-    const staleNs = stalenessNs(stalenessOf(one.class, rows));
+  const sorted = served.toSorted((a, b) => Number(a.medianNs === null) - Number(b.medianNs === null));
+  const items = sorted.map((claim, i) => {
+    const { kind, medianNs, errorShare, behindNs, isViolated } = claim;
+    const through =
+      claim.members.length < members.length ? ` through ${ALL_OF.format(memberNames(claim.members))}` : "";
+    const median =
+      medianNs === null ? "" : ` in ${i === 0 ? "a median of " : ""}${spreadText(medianNs, formatDuration)}`;
     const remarks = [
-      ...(staleNs === null ? [] : [staleText(staleNs)]),
-      ...(one.class === violated ? ["some stale, which is a violation"] : []),
-      ...errorRemarks([one]),
+      ...(behindNs === null ? [] : [behindText(kind, behindNs)]),
+      ...(isViolated ? ["some stale, which is a violation"] : []),
+      ...(errorShare === null ? [] : [`${shareText(errorShare)} failed`]),
     ];
-    return [{ name, isStopped: isUnavailable(one, true), medianNs: one.latency.p50Ns, remarks }];
+    return `${nounOf(kind)}${through}${median}${inParentheses(remarks)}`;
   });
-  return [...reads, ...writeService(classes), ...watchService(side ?? period.summary, period.summary)];
+  const service = `served ${ALL_OF.format(items)}${pauseText(pauseNs)}`;
+  if (stopped.length === 0) return service;
+  const hasNoOther = members.every(({ services }) => services.length === stopped.length);
+  if (hasNoOther && stopped.length > STOPPED_LISTED_MAX) return "served nothing";
+  return `served no ${ANY_OF.format(stopped.map(nounOf))}${served.length === 0 ? "" : `, but still ${service}`}`;
 }
 
-function writeService(classes: readonly ClassSummary[]): readonly Service[] {
-  const writes = classes.filter((one) => OPERATIONS[one.class].request !== "get" && requestsOf([one]) > 0);
-  if (writes.length === 0) return [];
-  // A class of a few requests may have had them all in the fault's first moment, which is no proof of service.
-  const main = writes.reduce((most, one) => (requestsOf([one]) > requestsOf([most]) ? one : most));
-  return [
-    { name: WRITES, isStopped: isUnavailable(main, true), medianNs: main.latency.p50Ns, remarks: errorRemarks(writes) },
+function briefText({ served, pauseNs }: Clause, nounOf: NounOf): string {
+  const mediansNs = served.flatMap(({ medianNs }) => medianNs?.[1] ?? []);
+  const speed =
+    mediansNs.length < served.length ? "" : ` at medians of up to ${formatDuration(Math.max(...mediansNs))}`;
+  const each = (textOf: (claim: ServedClaim) => string | null): readonly string[] =>
+    served.flatMap((claim) => textOf(claim) ?? []);
+  const failures = each(({ kind, errorShare }) => errorShare && `${shareText(errorShare)} of ${nounOf(kind)}`);
+  const remarks = [
+    ...(failures.length === 0 ? [] : [`${ALL_OF.format(failures)} failed`]),
+    ...each(({ kind, behindNs }) => (behindNs === null ? null : `${nounOf(kind)} ${behindText(kind, behindNs)}`)),
+    ...each(({ kind, isViolated }) => (isViolated ? `some ${nounOf(kind)} stale, which is a violation` : null)),
   ];
+  return `${pauseNs === 0 ? "kept serving" : "served"}${speed}${pauseText(pauseNs)}${inParentheses(remarks)}`;
 }
 
-/** Nothing if no put was there to be delivered, or if these members had no watchers. */
-function watchService(own: Measured | SideSummary, whole: Measured): readonly Service[] {
-  const { count, p50Ns } = own.watchDelivery;
-  if (count === 0 && !("missingEvents" in own)) return [];
-  const puts = whole.classes.filter((one) => OPERATIONS[one.class].request === "put");
-  const hasNoPuts = puts.length > 0 && puts.every((one) => isUnavailable(one, true));
-  return [{ name: EVENTS, isStopped: hasNoPuts || silenceText(own) !== null, medianNs: p50Ns, remarks: [] }];
+function pauseText(pauseNs: number | null): string {
+  return pauseNs === null || pauseNs === 0 ? "" : `, pausing for up to ${formatDuration(pauseNs)}`;
 }
 
-function errorRemarks(classes: readonly ClassSummary[], ofWhat = ""): readonly string[] {
-  const [errors, requests] = [errorsOf(classes), requestsOf(classes)];
-  return errors > 0 && errors >= ERRORS_MIN * requests ? [`${formatShare(errors, requests)}${ofWhat} failed`] : [];
-}
-
-function staleText(ns: number): string {
+function behindText(kind: ServiceKind, ns: number): string {
+  if (kind === "events") return `up to ${formatDuration(ns)} late`;
   return ns === 0 ? "never stale" : `up to ${formatDuration(ns)} stale`;
+}
+
+function shareText(share: Spread): string {
+  return spreadText(share, (value) => formatShare(value, 1));
+}
+
+function spreadText([low, high]: Spread, format: (value: number) => string): string {
+  return format(low) === format(high) ? format(high) : `${format(low)} to ${format(high)}`;
+}
+
+function inParentheses(remarks: readonly string[]): string {
+  return remarks.length === 0 ? "" : ` (${remarks.join(", ")})`;
 }

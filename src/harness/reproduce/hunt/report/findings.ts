@@ -21,7 +21,7 @@ import { divergenceFigure } from "../../../report/run/incidents/divergence.ts";
 import { precedingHtml } from "../../../report/run/incidents/finding-text.ts";
 import { backdropOf } from "../../../report/run/time-axis.ts";
 import { qualifiedSummary } from "../../../report/text/caveats.ts";
-import { isStaleLinearizableRead } from "../../../report/text/measured/read-cost.ts";
+import { isStaleLinearizableRead } from "../../../report/text/measured/stale-reads.ts";
 import { redact } from "../../../secrets/known.ts";
 import { RUN_FILES } from "../../../stored/run-files.ts";
 import { rateText, type ShrunkPlan } from "../../shrink/shrink.ts";

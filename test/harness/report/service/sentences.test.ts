@@ -1,0 +1,131 @@
+/** The words of the sentences on faults, and the table's rows, for simulated clusters whose behaviour is known. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { detailSections } from "../../../../src/commands/run/detail.ts";
+import { terminalText } from "../../../../src/commands/shared/outcome-text.ts";
+import { measuredSentences } from "../../../../src/harness/report/text/measured/sentences.ts";
+import { runDocument } from "../../../commands/golden/screens.ts";
+import { runOf, type Scenario, type TimedEffect } from "./random-run.ts";
+
+function cutBetween(one: string, ...others: readonly string[]): TimedEffect["cuts"] {
+  return others.flatMap((other) => [[one, other] as const, [other, one] as const]);
+}
+
+/** n1 leads at first. */
+const CUT_LINK = { name: "cut", members: ["n1", "n2"], cuts: cutBetween("n1", "n2"), from: 2, to: 8 };
+const ISOLATED = { name: "cut", members: ["n2"], cuts: cutBetween("n2", "n1", "n3"), from: 2, to: 8 };
+
+/** The sentences on the service and on the pause of writes. */
+function sentencesOf(scenario: Scenario): readonly string[] {
+  const { samples, verdict } = runOf(scenario);
+  return measuredSentences(samples, verdict).slice(-2);
+}
+
+function screenOf(scenario: Scenario): string {
+  const { samples, verdict } = runOf(scenario);
+  return terminalText(runDocument(verdict, samples), { width: 80 }).replaceAll(/ +/g, " ");
+}
+
+test("of the two ends of a cut link, only the follower is said to serve no events", () => {
+  const scenario = { faults: [CUT_LINK], asked: ["n1"], mix: { put: 1 } };
+  assert.deepEqual(sentencesOf(scenario), [
+    "During cut, n2 served no watch events; n1 and n3 kept serving.",
+    "Writes through n1 never paused.",
+  ]);
+  assert.match(
+    screenOf(scenario),
+    /^during faults\n n2 watch delivery silent\n n1, n3 put .*\n watch delivery 3\.00 ms /m,
+  );
+  assert.match(screenOf(scenario), /^For n1, n3, each latency is the highest of any one member\.$/m);
+});
+
+test("a run that stored no watches by member tells the same from its timeline", () => {
+  const { samples, verdict } = runOf({ faults: [CUT_LINK], asked: ["n1"], mix: { put: 1 } });
+  const stretches = samples.stretches.map(({ memberWatches: _, ...stored }) => stored);
+  assert.deepEqual(measuredSentences({ ...samples, stretches }, verdict), measuredSentences(samples, verdict));
+});
+
+test("the details have the members that served alike beside the sides, and say that a side is pooled", () => {
+  const { samples, verdict } = runOf({ faults: [CUT_LINK] });
+  const [{ rows }] = detailSections(samples, verdict)[0].blocks;
+  assert.deepEqual(
+    rows.flatMap(([label]) => (label.startsWith("cut, ") ? label : [])),
+    ["cut, hit: n1, n2 pooled", "cut, the others", "cut, n2", "cut, n1, n3 (highest latencies)"],
+  );
+});
+
+test("of overlapping faults, the long time in both is described, and not the moment between their heals", () => {
+  const slow = { name: "slow", members: ["n1"], slowPeers: ["n1"], delayMs: 5, from: 2.01, to: 7.6 };
+  const [service] = sentencesOf({ faults: [ISOLATED, slow] });
+  assert.match(
+    service,
+    /^During cut and slow \(5\.60 s\), n2 served no linearizable reads, writes or watch events, but still served serializable reads \(up to 5\.\d\d s stale\); n1 and n3 kept serving\.$/,
+  );
+});
+
+test("a part of a fault's time is not passed off as all of it", () => {
+  const slow = { name: "slow", members: ["n3"], slowClients: ["n3"], delayMs: 5, from: 6.5, to: 9 };
+  assert.match(sentencesOf({ faults: [ISOLATED, slow] })[0], /^During cut alone \(1 of 2 faults, 4\.50 s\), n2 /);
+});
+
+test("a member that was neither asked nor owed events is not named, nor covered by others", () => {
+  const [service, pause] = sentencesOf({ faults: [ISOLATED], asked: ["n1", "n3"], watched: [] });
+  assert.match(service, /^During cut, n1 and n3 served linearizable reads in a median of \S+ ms, serializable reads /);
+  assert.equal(pause, "Writes through n1 and n3 never paused at once.");
+  const [stopped, paused] = sentencesOf({ faults: [ISOLATED], asked: ["n2"], mix: { put: 1 } });
+  assert.equal(stopped, "During cut, n2 (hit by the fault) served no writes.");
+  assert.match(paused, /^Writes, which went only to n2, paused for 6\.0\d s, /);
+});
+
+test("one member's errors are no pause of all members", () => {
+  const [service, pause] = sentencesOf({ faults: [ISOLATED] });
+  assert.match(service, /; the others kept serving\.$/);
+  assert.match(pause, /^No member acknowledged a write for \d+ ms, /);
+});
+
+test("a slow member does not share a median with fast ones", () => {
+  const slow = { name: "slow", members: ["n2"], slowClients: ["n2"], delayMs: 100, from: 2, to: 8 };
+  assert.match(
+    sentencesOf({ faults: [slow] })[0],
+    /^During slow, n2 \(hit by the fault\) served linearizable reads in a median of 10\d ms, serializable reads in 10\d ms \(never stale\), writes in 10\d ms and watch events in 10\d ms; the others kept serving at medians of up to 3\.00 ms\.$/,
+  );
+});
+
+test("the share of writes that failed is stated, and their row says that its latencies leave them out", () => {
+  const faults = [{ name: "full", members: ["n1", "n2", "n3"], refusesPuts: true, from: 2, to: 8 }] as const;
+  const scenario = { faults, mix: { put: 1, delete: 1 }, watched: [] };
+  assert.match(sentencesOf(scenario)[0], /^During full, n1, n2 and n3 served writes .*\([45]\d\.\d % failed\)/);
+  const flapping = screenOf({ faults: [{ ...ISOLATED, flaps: 1.5 }], deadlineSeconds: 0.5 });
+  assert.match(flapping, /^ put .* \*\d\d\.\d %$/m);
+  assert.match(flapping, /^In a row with \*, the latencies cover only the successes\.$/m);
+});
+
+test("a repeating fault is told by whom it hit at the time", () => {
+  const faults = ["n2", "n3"].map((member, i) => ({
+    name: "kill",
+    members: [member],
+    down: [member],
+    from: 1 + 5 * i,
+    to: 4 + 5 * i,
+  }));
+  assert.equal(
+    sentencesOf({ faults })[0],
+    "During kill (6.02 s in all), the members hit by the fault served no linearizable reads, serializable reads, writes or watch events; the others kept serving.",
+  );
+});
+
+test("of many faults, the table has the one that is described, and all of them pooled", () => {
+  const faults = ["n2", "n3", "n2"].map((member, i) => ({
+    name: `kill-${i}`,
+    members: [member],
+    down: [member],
+    from: 1 + 3 * i,
+    to: 2.5 + 3.4 * i,
+  }));
+  const screen = screenOf({ faults });
+  assert.match(
+    screen,
+    /^during kill-2\n hit: n2 linearizable get unavailable$.*^ the others .*^all faults .*^ pooled /ms,
+  );
+  assert.match(screen, /During kill-2 \(1 of 3 faults\), n2 /);
+});
