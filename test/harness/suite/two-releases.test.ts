@@ -36,7 +36,7 @@ test("each metric of the second night has the first night's value as its baselin
     figures.map(({ name, value }) => [plan, name, value.toPrecision(9)]),
   );
   const baselines = standingsOf(second, suiteRuns, []).flatMap(({ series, baseline }) =>
-    baseline.map((value) => [series.plan, series.metric, value.toPrecision(9)]),
+    baseline.map(({ value }) => [series.plan, series.metric, value.toPrecision(9)]),
   );
   assert.equal(values.length, 25);
   assert.deepEqual(baselines.sort(), values.sort());

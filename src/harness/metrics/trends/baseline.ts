@@ -12,6 +12,8 @@ import { costsOf, type Point, STEP_RUNS, stepScore, stepSizeNeeded } from "./ste
 const BASELINE_MAX = 30;
 /** Number of values that a baseline needs before a regression can be confirmed against it. */
 export const BASELINE_MIN = 3;
+/** A baseline leaves out the values that may be distorted if it has this many others. */
+export const UNMARKED_MIN = 5;
 /** Number of consecutive worse values that confirm a regression, and of good values that resolve it. */
 export const CONFIRMING_RUNS = 3;
 
@@ -71,6 +73,29 @@ const DRIFTS: readonly Omit<Test, "caution">[] = [
 const DRIFT_MIN = 0.25;
 const LATEST_MAX = Math.max(ONSET_RUNS, ...DRIFTS.map(({ runs }) => runs));
 
+/** A value or a baseline, in the metric's unit. A baseline is marked if one of its values is. */
+export interface MarkedValue {
+  readonly value: number;
+  /** Whether it may be distorted, and so is shown with `~`. */
+  readonly isMarked: boolean;
+}
+
+/** The values that make up a baseline. A distorted one tends to be worse, and so would hide a regression. */
+function baselineAmong<Value extends Pick<MarkedValue, "isMarked">>(values: readonly Value[]): readonly Value[] {
+  const unmarked = values.filter(({ isMarked }) => !isMarked);
+  return unmarked.length >= UNMARKED_MIN ? unmarked : values;
+}
+
+/** The baseline that these values make. Null if there are none. */
+export function baselineOf(values: readonly MarkedValue[]): MarkedValue | null {
+  const used = baselineAmong(values);
+  return used.length === 0 ? null : { value: median(used.map(({ value }) => value)), isMarked: hasMark(used) };
+}
+
+function hasMark(values: readonly Pick<MarkedValue, "isMarked">[]): boolean {
+  return values.some(({ isMarked }) => isMarked);
+}
+
 /** A confirmed regression that is neither fixed nor accepted. */
 export interface ConfirmedRegression {
   /** Index of the first regressed value, counting all added values from 0. */
@@ -78,6 +103,8 @@ export interface ConfirmedRegression {
   /** `before` is the baseline and `after` the current level, in the metric's unit. */
   readonly before: number;
   readonly after: number;
+  /** Whether `before` includes values that may be distorted. */
+  readonly isBeforeMarked: boolean;
   /** The worst value at which it counts as fixed. */
   readonly fixedAt: number;
   /** For a drift, the number of values over which it was confirmed; null for a step. */
@@ -85,23 +112,21 @@ export interface ConfirmedRegression {
 }
 
 /** A confirmed change to a better level: a lasting improvement, or the fix of a regression. */
-type Improvement = Pick<ConfirmedRegression, "since" | "before" | "after">;
+type Improvement = Pick<ConfirmedRegression, "since" | "before" | "isBeforeMarked" | "after">;
 
 /** A change for the worse that is not confirmed: a value far from the baseline, or else a probable step. */
-export interface Suspicion extends Pick<ConfirmedRegression, "since" | "before" | "after"> {
+export interface Suspicion extends Improvement {
   readonly kind: "far" | "step";
 }
 
 /** Consecutive values that began with a far one, and have neither come back nor confirmed a regression. */
-interface Excursion {
-  readonly since: number;
+interface Excursion extends Pick<ConfirmedRegression, "since" | "isBeforeMarked"> {
   readonly baseline: number;
   /** The distance from which a value is far. One within half of it has come back. */
   readonly limit: number;
 }
 
-interface ProbableStep {
-  readonly since: number;
+interface ProbableStep extends Pick<ConfirmedRegression, "since" | "isBeforeMarked"> {
   readonly baseline: number;
   readonly size: number;
 }
@@ -112,14 +137,19 @@ interface Level {
   readonly costs: readonly number[];
 }
 
+/** A level, and the values that make it. */
+interface Baseline extends Level {
+  readonly points: readonly Point[];
+}
+
 interface Shift {
-  readonly level: Level;
+  readonly level: Baseline;
   readonly points: readonly Point[];
   /** The index of the first shifted value, if the test has found it. */
   readonly since?: number;
 }
 
-interface Episode extends Pick<ConfirmedRegression, "since" | "driftRuns"> {
+interface Episode extends Pick<ConfirmedRegression, "since" | "driftRuns" | "isBeforeMarked"> {
   readonly baseline: number;
   /** The highest cost at which the regression counts as fixed. */
   readonly fixedAt: number;
@@ -144,21 +174,23 @@ export class BaselineTracker {
   #excursion: Excursion | null = null;
   #probable: ProbableStep | null = null;
   /** The levels of the prefixes of `#first`, by their length. Each is used by several tests and values. */
-  #levels: Level[] = [];
+  #levels: Baseline[] = [];
 
   constructor(better: "lower" | "higher") {
     this.#sign = better === "lower" ? 1 : -1;
   }
 
-  /** The values of the baseline, oldest first. Suspected values join it only when the metric comes back. */
-  get baseline(): readonly number[] {
+  /** The values for `baselineOf`, oldest first. Suspected values join them only when the metric comes back. */
+  get baseline(): readonly MarkedValue[] {
     const end = this.#suspectedSince();
-    return this.#first.filter(({ index }) => index < end).map(({ cost }) => this.#valueOf(cost));
+    return this.#first
+      .filter(({ index }) => index < end)
+      .map(({ cost, isMarked }) => ({ value: this.#valueOf(cost), isMarked }));
   }
 
   /** The index of the baseline's first value. */
   get baselineStart(): number {
-    return this.#first[0]?.index ?? this.#added;
+    return baselineAmong(this.#first)[0]?.index ?? this.#added;
   }
 
   /** The smallest detectable step, as a ratio to the baseline. Null while the baseline is too short for any. */
@@ -179,8 +211,9 @@ export class BaselineTracker {
   get regression(): ConfirmedRegression | null {
     const episode = this.#episode;
     if (episode === null || episode.fixed.length > 0) return null;
-    const { since, driftRuns, baseline, worse, fixedAt } = episode;
+    const { since, driftRuns, baseline, worse, fixedAt, isBeforeMarked } = episode;
     return {
+      isBeforeMarked,
       since,
       driftRuns,
       before: this.#valueOf(baseline),
@@ -193,7 +226,7 @@ export class BaselineTracker {
   get suspicion(): Suspicion | null {
     const suspected = this.#probable ?? this.#excursion;
     if (suspected === null) return null;
-    const { since, baseline } = suspected;
+    const { since, baseline, isBeforeMarked } = suspected;
     const costs = costsOf(this.#latest.filter(({ index }) => index >= since));
     const latest = costs.at(-1) as number;
     const isFar = this.#excursion !== null && latest - this.#excursion.baseline > this.#excursion.limit;
@@ -201,6 +234,7 @@ export class BaselineTracker {
       kind: isFar ? "far" : "step",
       since,
       before: this.#valueOf(baseline),
+      isBeforeMarked,
       after: this.#valueOf(isFar || this.#probable === null ? latest : median(costs)),
     };
   }
@@ -210,9 +244,9 @@ export class BaselineTracker {
     this.#beginLevel([]);
   }
 
-  /** Returns the improvement that the value confirms, or null. */
-  add(value: number): Improvement | null {
-    const point = { index: this.#added++, cost: this.#sign * Math.log(value) };
+  /** Returns the improvement that the value confirms, or null. A marked value is tested like any other. */
+  add(value: number, isMarked = false): Improvement | null {
+    const point = { index: this.#added++, cost: this.#sign * Math.log(value), isMarked };
     if (this.#episode !== null) return this.#follow(this.#episode, point);
     this.#keep(point);
     if (this.#probable === null || this.#isGone(this.#probable)) this.#probable = this.#probableStep();
@@ -227,7 +261,9 @@ export class BaselineTracker {
     const excursion = this.#excursion;
     if (excursion === null || point.cost - excursion.baseline <= excursion.limit / 2)
       this.#excursion = this.#excursionFrom(point);
-    if (this.#first.length < BASELINE_MAX) this.#first.push(point);
+    // Marked values must not take the room of those that can replace them.
+    const rivals = point.isMarked ? this.#first : this.#first.filter(({ isMarked }) => !isMarked);
+    if (rivals.length < BASELINE_MAX) this.#first.push(point);
     this.#latest.push(point);
     if (this.#latest.length > LATEST_MAX) this.#latest.shift();
   }
@@ -239,7 +275,7 @@ export class BaselineTracker {
     if (first.cost - level.median <= limit) return null;
     // A level that the baseline has shown repeatedly is a second mode of the metric, and no news.
     if (first.cost - level.median < MODE_SIZE_MAX && countNear(level, first.cost) > 1) return null;
-    return { since: first.index, baseline: level.median, limit };
+    return { since: first.index, baseline: level.median, isBeforeMarked: hasMark(level.points), limit };
   }
 
   /** Tries every value that is still known as the start of a step, so that it finds one within the baseline too. */
@@ -259,7 +295,8 @@ export class BaselineTracker {
       if (size < PROBABLE.size || distance < size / 2) continue;
       const { deviation } = levelOf([...level.costs, ...costs.map((cost) => cost - size)]);
       const score = size / (deviation * Math.sqrt(1 / level.costs.length + 1 / costs.length));
-      if (score > (best?.score ?? PROBABLE.score)) best = { since: first.index, baseline: level.median, size, score };
+      if (score <= (best?.score ?? PROBABLE.score)) continue;
+      best = { since: first.index, baseline: level.median, isBeforeMarked: hasMark(level.points), size, score };
     }
     return best;
   }
@@ -277,7 +314,7 @@ export class BaselineTracker {
     if (worse !== null) this.#open(worse, null);
     else if (better !== null) {
       this.#beginLevel(better.points);
-      return this.#improvement(better.level.median, better.points);
+      return this.#improvement(better.level.median, hasMark(better.level.points), better.points);
     } else if (drift !== null) this.#open(drift, drift.points.length);
     return null;
   }
@@ -306,7 +343,7 @@ export class BaselineTracker {
       if (distance < sizeMin / 2) continue;
       const points = this.#latest.slice(start);
       if (median(costsOf(points)) - level.median <= sizeMin) continue;
-      const score = stepScore(this.#first.slice(0, length), points);
+      const score = stepScore(level.points, points);
       if (score !== null && (best === null || score > best.score)) best = { level, points, since: first.index, score };
     }
     return best;
@@ -330,7 +367,8 @@ export class BaselineTracker {
     if (slope * (runs - 1) < Math.max(DRIFT_MIN, deviations * Math.max(detrended.deviation, known))) return null;
     // A return to the baseline from a spell of better values is no regression.
     const before = (earlier ?? detrended).median;
-    return end - before < DRIFT_MIN / 2 ? null : { level: { ...detrended, median: before }, points };
+    const level = { ...detrended, median: before, points: earlier?.points ?? points };
+    return end - before < DRIFT_MIN / 2 ? null : { level, points };
   }
 
   /**
@@ -346,14 +384,17 @@ export class BaselineTracker {
     return points.every(({ cost }) => direction * (cost - level.median) > limit) ? { level, points } : null;
   }
 
-  #levelBefore(index: number): Level | null {
+  #levelBefore(index: number): Baseline | null {
     const first = this.#first;
     let { length } = first;
     // This runs about a hundred times for each value. Without a gap in the baseline, the first guess is right.
     if (length > 0) length = Math.min(length, index - (first[0] as Point).index);
     while (length > 0 && (first[length - 1] as Point).index >= index) length--;
     if (length < BASELINE_MIN) return null;
-    const level = this.#levels[length] ?? levelOf(costsOf(first.slice(0, length)));
+    const known = this.#levels[length];
+    if (known !== undefined) return known;
+    const points = baselineAmong(first.slice(0, length));
+    const level = { ...levelOf(costsOf(points)), points };
     this.#levels[length] = level;
     return level;
   }
@@ -371,7 +412,15 @@ export class BaselineTracker {
     this.#latest = [];
     this.#levels = [];
     const fixedAt = fixedCost(level, size);
-    this.#episode = { since, driftRuns, baseline: level.median, fixedAt, worse, fixed: [] };
+    this.#episode = {
+      since,
+      driftRuns,
+      baseline: level.median,
+      isBeforeMarked: hasMark(level.points),
+      fixedAt,
+      worse,
+      fixed: [],
+    };
   }
 
   /**
@@ -385,14 +434,14 @@ export class BaselineTracker {
     } else if (episode.fixed.push(point) === CONFIRMING_RUNS) {
       this.#episode = null;
       for (const one of episode.fixed) this.#keep(one);
-      return this.#improvement(median(episode.worse), episode.fixed);
+      return this.#improvement(median(episode.worse), false, episode.fixed);
     }
     return null;
   }
 
-  #improvement(costBefore: number, points: readonly Point[]): Improvement {
+  #improvement(costBefore: number, isBeforeMarked: boolean, points: readonly Point[]): Improvement {
     const since = (points[0] as Point).index;
-    return { since, before: this.#valueOf(costBefore), after: this.#valueOf(median(costsOf(points))) };
+    return { since, before: this.#valueOf(costBefore), isBeforeMarked, after: this.#valueOf(median(costsOf(points))) };
   }
 
   #beginLevel(points: readonly Point[]): void {

@@ -1,10 +1,9 @@
 /** Lists where the level of a series changed, as its `BaselineTracker` confirmed it at the time. */
-import { BaselineTracker } from "./baseline.ts";
+import { BaselineTracker, type MarkedValue } from "./baseline.ts";
 
 /** One value of a series, raised to its metric's floor. */
-interface DatedValue {
+interface DatedValue extends MarkedValue {
   readonly startedAt: string;
-  readonly value: number;
 }
 
 /** A confirmed change of a series' level. */
@@ -14,6 +13,8 @@ export interface LevelChange {
   /** The levels, in the metric's unit. */
   readonly before: number;
   readonly after: number;
+  /** Whether `before` is a baseline that includes values that may be distorted. */
+  readonly isBeforeMarked: boolean;
   /** For a regression, what became of it within its series. Its fix is listed too, as an improvement. */
   readonly state: "unresolved" | "fixed" | "accepted" | "improvement";
 }
@@ -31,31 +32,30 @@ export function levelChanges(
     (sinceMs) => values.filter(({ startedAt }) => Date.parse(startedAt) < sinceMs).length,
   );
   const starts = [...new Set([0, ...restarts])].sort((a, b) => a - b);
-  const all = values.map(({ value }) => value);
   return starts.flatMap((start, i) => {
     const end = starts[i + 1];
     // An acceptance usually names a regression's first value, so the values that confirmed it come after the restart.
-    const changes = changesAmong(all.slice(start), better, end === undefined ? null : end - start);
+    const changes = changesAmong(values.slice(start), better, end === undefined ? null : end - start);
     return changes.map((change) => ({ ...change, index: start + change.index }));
   });
 }
 
 /** `acceptedAt` is the index of the next restart. Changes that begin after it belong to the next baseline. */
 function changesAmong(
-  values: readonly number[],
+  values: readonly MarkedValue[],
   better: "lower" | "higher",
   acceptedAt: number | null,
 ): readonly LevelChange[] {
   const tracker = new BaselineTracker(better);
   const changes: LevelChange[] = [];
   let open: LevelChange | null = null;
-  for (const [index, value] of values.entries()) {
+  for (const [index, { value, isMarked }] of values.entries()) {
     const isPastRestart = acceptedAt !== null && index >= acceptedAt;
     if (isPastRestart && open !== null) break;
-    const improvement = tracker.add(value);
+    const improvement = tracker.add(value, isMarked);
     if (tracker.regression !== null) {
-      const { since, before, after } = tracker.regression;
-      open = { index: since, before, after, state: acceptedAt === null ? "unresolved" : "accepted" };
+      const { since, before, isBeforeMarked, after } = tracker.regression;
+      open = { index: since, before, isBeforeMarked, after, state: acceptedAt === null ? "unresolved" : "accepted" };
     }
     if (improvement === null) continue;
     if (open !== null) changes.push({ ...open, state: "fixed" });
@@ -63,6 +63,7 @@ function changesAmong(
     changes.push({
       index: improvement.since,
       before: improvement.before,
+      isBeforeMarked: improvement.isBeforeMarked,
       after: improvement.after,
       state: "improvement",
     });

@@ -13,13 +13,20 @@ import {
 import { median } from "../../stats/median.ts";
 import { type Method, methodKey } from "../method.ts";
 import { meetsThreshold } from "../thresholds.ts";
-import { BASELINE_MIN, BaselineTracker, CONFIRMING_RUNS, type Suspicion } from "./baseline.ts";
+import {
+  BASELINE_MIN,
+  BaselineTracker,
+  baselineOf,
+  CONFIRMING_RUNS,
+  type MarkedValue,
+  type Suspicion,
+} from "./baseline.ts";
 import { hostKind, withCpuLimits } from "./host-kinds.ts";
 import { type HostChange, hostChange } from "./host-noise.ts";
 import { changedKeys, planVersionsOf } from "./plan-versions.ts";
 import { Renames } from "./renames.ts";
 import { Successions, type TargetChange } from "./successions.ts";
-import { acceptsMetric, comparableGroups, conditionsOf, floorOf } from "./trends.ts";
+import { acceptsMetric, comparableGroups, conditionsOf, trackedValue } from "./trends.ts";
 
 /** The fields of a suite run that assign its values to a series, and its outcome once it has one. */
 export type SeriesRun = Pick<
@@ -61,6 +68,8 @@ export interface Regression {
   /** `before` is the baseline and `after` the current level, in the metric's unit. */
   readonly before: number;
   readonly after: number;
+  /** Whether `before` includes values that may be distorted. */
+  readonly isBeforeMarked: boolean;
   /** The worst value at which it counts as fixed. */
   readonly fixedAt: number;
   /** How the host's probes changed at the same time; null if they did not. */
@@ -68,7 +77,7 @@ export interface Regression {
   /** What separates this suite run from the series in which the regression is unresolved; null if it is its own. */
   readonly inheritedAcross: "host" | "plan" | "method" | null;
   /** If it is inherited, the present series' own baseline from before it, to which that is not back. Else null. */
-  readonly ownBaseline: number | null;
+  readonly ownBaseline: MarkedValue | null;
 }
 
 /** A plan that is not the one with which its metrics were last measured. */
@@ -90,9 +99,9 @@ interface MethodChange {
 }
 
 interface Standing {
-  /** The baseline's values from earlier suite runs, oldest first. */
-  readonly baseline: readonly number[];
-  /** The suite run of the first of them. */
+  /** The values of earlier suite runs from which `baselineOf` makes the baseline, oldest first. */
+  readonly baseline: readonly MarkedValue[];
+  /** The suite run of the baseline's first value. */
   readonly baselineFrom: SeriesRun | null;
   /** The smallest step that the series can detect from now on, as a ratio. Null while it is too short for any. */
   readonly detectable: number | null;
@@ -260,7 +269,7 @@ function standingAcross(
 /** What one series shows of a regression that another has confirmed. */
 interface Echo {
   /** Its own baseline from before the regression. */
-  readonly baseline: number;
+  readonly baseline: MarkedValue;
   /** `back` clears only this series. `fixed` means that it had the regression too, and has recovered for good. */
   readonly state: "open" | "back" | "fixed";
 }
@@ -273,8 +282,8 @@ function echoOf(regression: Regression, series: readonly MetricPoint[], restarts
   const earlier = points.filter(({ suiteRun }) => suiteRun.startedAt <= last.suiteRun.startedAt);
   const tracker = trackerAt(last.suiteRun, earlier, better, restartsMs);
   const fixedAt = tracker.fixedAt(after / before);
-  if (fixedAt === null) return null;
-  const baseline = median(tracker.baseline);
+  const baseline = baselineOf(tracker.baseline);
+  if (fixedAt === null || baseline === null) return null;
   const isBack = ({ measured }: MetricPoint): boolean => reaches(flooredValue(measured), fixedAt, better);
   const later = points.filter(({ suiteRun }) => suiteRun.startedAt > first.suiteRun.startedAt);
   // The confirming series may never run again. If nothing resolved it here, every later outlier would fail the suite.
@@ -342,13 +351,13 @@ function replay(
   const baselineFrom = points[tracker.baselineStart]?.suiteRun ?? null;
   if (own !== undefined) {
     points.push(own);
-    tracker.add(flooredValue(own.measured));
+    addTo(tracker, own);
   }
   const suspected = tracker.suspicion;
   const suspicion = suspected === null ? null : { ...suspected, first: points[suspected.since] as MetricPoint };
   const known = { baseline, baselineFrom, detectable: tracker.detectable, suspicion };
   if (tracker.regression === null) return { ...known, regression: null };
-  const { since, before, after, fixedAt, driftRuns } = tracker.regression;
+  const { since, before, isBeforeMarked, after, fixedAt, driftRuns } = tracker.regression;
   const hosts = (from: number, to: number): SeriesRun["machine"][] =>
     points.slice(Math.max(0, from), to).map((one) => one.suiteRun.machine);
   const slower = measured.better === "lower" ? after / before : before / after;
@@ -366,6 +375,7 @@ function replay(
       latest,
       driftedTo,
       before,
+      isBeforeMarked,
       after,
       fixedAt,
       host,
@@ -391,17 +401,22 @@ function trackerAt(
   };
   for (const point of points) {
     reach(point.suiteRun);
-    tracker.add(flooredValue(point.measured));
+    addTo(tracker, point);
   }
   reach(suiteRun);
   return tracker;
 }
 
+function addTo(tracker: BaselineTracker, { measured }: MetricPoint): void {
+  const { value, isMarked } = trackedValue(measured);
+  tracker.add(value, isMarked);
+}
+
 /** The result of a threshold that refers to the baseline, in the metric's unit. */
 interface BaselineResult {
-  readonly baseline: number;
+  readonly baseline: MarkedValue;
   readonly limit: number;
-  /** The number of earlier values that are left out of `baseline`. */
+  /** The number of earlier values that are left out of `baseline`, because they missed the threshold. */
   readonly misses: number;
   readonly status: Status;
 }
@@ -415,16 +430,18 @@ export function evaluateAgainstBaseline(
   measured: SuiteMetric,
   earlier: Standing["baseline"],
 ): BaselineResult | null {
-  const met: number[] = [];
-  for (const value of earlier)
-    if (met.length === 0 || meetsThreshold({ comparison, limit: median(met) * factor }, value)) met.push(value);
-  if (met.length === 0) return null;
-  const baseline = median(met);
-  const limit = baseline * factor;
+  const met: MarkedValue[] = [];
+  for (const one of earlier) {
+    const soFar = baselineOf(met);
+    if (soFar === null || meetsThreshold({ comparison, limit: soFar.value * factor }, one.value)) met.push(one);
+  }
+  const baseline = baselineOf(met);
+  if (baseline === null) return null;
+  const limit = baseline.value * factor;
   const status = meetsThreshold({ comparison, limit }, flooredValue(measured)) ? "PASS" : "FAIL";
   return { baseline, limit, misses: earlier.length - met.length, status };
 }
 
 function flooredValue(metric: SuiteMetric): number {
-  return Math.max(metric.value, floorOf(metric));
+  return trackedValue(metric).value;
 }

@@ -9,6 +9,8 @@ import { median } from "../../stats/median.ts";
 export interface Point {
   readonly index: number;
   readonly cost: number;
+  /** Whether it has a caveat, and so is shown with `~`. */
+  readonly isMarked: boolean;
 }
 
 /** Number of the latest values that must all be nearer to the new level than to the baseline. */

@@ -12,6 +12,7 @@ import {
 } from "../../model/suite-run.ts";
 import { measureOf } from "../measures.ts";
 import { type Method, methodKey } from "../method.ts";
+import type { MarkedValue } from "./baseline.ts";
 import { hostKind, withCpuLimits } from "./host-kinds.ts";
 import { type HostChange, hostChange } from "./host-noise.ts";
 import { type LevelChange, levelChanges } from "./level-changes.ts";
@@ -36,7 +37,7 @@ export interface TrendLine {
   readonly stalled: readonly TrendPoint[];
   readonly steps: readonly TrendChange[];
   /** What the latest suite run was compared with, and the suite run from which that holds. */
-  readonly baseline?: { readonly value: number; readonly suiteRun: Pick<SuiteRun, "startedAt"> };
+  readonly baseline?: MarkedValue & { readonly suiteRun: Pick<SuiteRun, "startedAt"> };
 }
 
 export interface TrendPoint {
@@ -48,7 +49,7 @@ export interface TrendPoint {
 }
 
 /** A change point of a metric, at or near the two suite runs `last` and `first`. */
-export interface TrendChange extends Pick<LevelChange, "before" | "after"> {
+export interface TrendChange extends Pick<LevelChange, "before" | "isBeforeMarked" | "after"> {
   /** Only `withOpenRegression` sets "open", so that the charts and the verdict agree on what is unresolved. */
   readonly state: LevelChange["state"] | "open";
   readonly last: TrendPoint;
@@ -81,6 +82,11 @@ export const FLOORS: Readonly<Record<MetricUnit, number>> = {
 /** The floor of a metric, in its unit. */
 export function floorOf({ name, unit }: Pick<SuiteMetric, "name" | "unit">): number {
   return measureOf(name)?.floor ?? FLOORS[unit];
+}
+
+/** A value as a baseline takes it: raised to its floor, and marked if anything qualifies it. */
+export function trackedValue(metric: SuiteMetric): MarkedValue {
+  return { value: Math.max(metric.value, floorOf(metric)), isMarked: (metric.qualifiers ?? []).length > 0 };
 }
 
 /** Number of suite runs by which a detected change point may be off. */
@@ -141,7 +147,7 @@ export function acceptsMetric({ metric }: Acceptance, name: string): boolean {
 }
 
 /** A regression as the verdict of the latest suite run has it. */
-interface OpenChange extends Pick<TrendChange, "before" | "after" | "host"> {
+interface OpenChange extends Pick<TrendChange, "before" | "isBeforeMarked" | "after" | "host"> {
   readonly last: { readonly suiteRun: Pick<SuiteRun, "startedAt"> };
   readonly first: OpenChange["last"];
 }
@@ -153,11 +159,11 @@ export function withOpenRegression(line: TrendLine, open: OpenChange): TrendLine
   const last = pointAt(open.last);
   const first = pointAt(open.first);
   if (last === undefined || first === undefined) return line;
-  const { before, after, host } = open;
+  const { before, isBeforeMarked, after, host } = open;
   const same = line.points.filter((point) => conditionsOf(point) === conditionsOf(first));
   const versions = versionChange(same, same.indexOf(first));
   const others = line.steps.filter((step) => step.first !== first);
-  return { ...line, steps: [...others, { last, first, before, after, host, versions, state: "open" }] };
+  return { ...line, steps: [...others, { last, first, before, isBeforeMarked, after, host, versions, state: "open" }] };
 }
 
 interface Measured {
@@ -184,13 +190,9 @@ function stepsAmong(
   restartsMs: readonly number[],
 ): readonly TrendChange[] {
   const { better } = metric;
-  const floor = floorOf(metric);
-  const values = points.map(({ suiteRun, value }) => ({
-    startedAt: suiteRun.startedAt,
-    value: Math.max(value, floor),
-  }));
+  const values = points.map(({ suiteRun, measured }) => ({ startedAt: suiteRun.startedAt, ...trackedValue(measured) }));
   const found = levelChanges(values, better, restartsMs);
-  return found.map(({ index, before, after, state }, i) => {
+  return found.map(({ index, before, isBeforeMarked, after, state }, i) => {
     const from = found[i - 1]?.index ?? 0;
     const to = found[i + 1]?.index ?? points.length;
     const hostsOf = (some: readonly TrendPoint[]): SuiteHost[] => some.map(({ suiteRun }) => suiteRun.machine);
@@ -199,6 +201,7 @@ function stepsAmong(
       last: points[index - 1] as TrendPoint,
       first: points[index] as TrendPoint,
       before,
+      isBeforeMarked,
       after,
       state,
       versions: versionChange(points, index),

@@ -6,7 +6,7 @@ import { type Html, html } from "../document/html.ts";
 import { dataTable, type Row } from "../document/table.ts";
 import { dayOf } from "../text/dates.ts";
 import { metricPhrase } from "../text/metric-change.ts";
-import { regressionSize, speedText } from "../text/regression.ts";
+import { markedText, regressionSize, speedText } from "../text/regression.ts";
 import { type ReportLinks, reportLink } from "./links.ts";
 
 /** Number of changes that are shown expanded; the rest, up to CHANGES_MAX, are collapsed. */
@@ -86,11 +86,12 @@ function table(changes: readonly (readonly [Located, ...Located[]])[], links: Re
 
 function row({ trend, target, step }: Located, links: ReportLinks): Row {
   const { unit, name } = trend.metric;
-  const level = (value: number): string => formatMetric({ value, unit });
+  const before = markedText({ value: step.before, isMarked: step.isBeforeMarked }, { unit });
+  const after = formatMetric({ value: step.after, unit });
   return [
     `${metricPhrase(name)} (${trend.plan} on ${target})`,
-    reportLink(step.last.run, links, level(step.before)) ?? level(step.before),
-    reportLink(step.first.run, links, level(step.after)) ?? level(step.after),
+    reportLink(step.last.run, links, before) ?? before,
+    reportLink(step.first.run, links, after) ?? after,
     html`<b class="${styleOf(step)}">${formatChange(step.after / step.before)}</b>${stateNote(step)}${hostNote(step)}`,
   ];
 }

@@ -2,12 +2,18 @@
 
 import { methodKey } from "../../metrics/method.ts";
 import { changedKeys } from "../../metrics/trends/plan-versions.ts";
-import { conditionsOf, type Trend, type TrendLine, type TrendPoint } from "../../metrics/trends/trends.ts";
+import {
+  conditionsOf,
+  type Trend,
+  type TrendLine,
+  type TrendPoint,
+  trackedValue,
+} from "../../metrics/trends/trends.ts";
 import { capitalize, formatChange, formatMetric } from "../../model/format.ts";
 import type { Html } from "../document/html.ts";
 import { plotGroup } from "../plot/figure.ts";
 import { type LinePlot, type Mark, type PlotSeries, seriesColour } from "../plot/model.ts";
-import { caveatClauses } from "../text/baselines.ts";
+import { caveatClauses, STALLED_CLAUSE } from "../text/baselines.ts";
 import { MARK } from "../text/indicative.ts";
 import { methodChangeText } from "../text/method.ts";
 import { metricPhrase } from "../text/metric-change.ts";
@@ -35,6 +41,7 @@ export function trendChart(trend: Trend, id: string, targets: readonly string[],
   const steps = new Map(lines.flatMap(stepMarks).map((mark) => [`${mark.at} ${mark.label}`, mark]));
   const marks = [...editMarks(trend.metric.name, lines), ...steps.values()];
   const stalledLabel = (target: string): string => (lines.length === 1 ? "host stalled" : `${target}, host stalled`);
+  const markedLabel = (target: string): string => `${lines.length === 1 ? "" : `${target}, `}${MARK} may be distorted`;
   const plot: LinePlot = {
     id,
     title: capitalize(metricPhrase(metric.name)),
@@ -47,16 +54,12 @@ export function trendChart(trend: Trend, id: string, targets: readonly string[],
     dots: lines.every((line) => line.points.length <= DOTS_MAX),
     series: lines.flatMap((line): readonly PlotSeries[] => {
       const colour = seriesColour(targets.indexOf(line.target));
-      const baselineLabel = lines.length === 1 ? "baseline" : `baseline of ${line.target}`;
+      const baselineLabel = `${line.baseline?.isMarked ? MARK : ""}baseline${lines.length === 1 ? "" : ` of ${line.target}`}`;
       return [
         { label: line.target, colour, points: pointsOf(line) },
         { label: baselineLabel, colour, dashed: true, isReference: true, points: baselineOf(line) },
-        {
-          label: stalledLabel(line.target),
-          colour: "var(--unknown)",
-          isDot: true,
-          points: line.stalled.flatMap((point) => [placeOf(point), [dayOf(point), null] as const]),
-        },
+        dotsOf(markedLabel(line.target), markedOf(line)),
+        dotsOf(stalledLabel(line.target), line.stalled),
       ].filter(({ points }) => points.length > 0);
     }),
     links: lines.flatMap(({ target, points, stalled }) => [
@@ -75,12 +78,22 @@ export function trendChart(trend: Trend, id: string, targets: readonly string[],
   return plotGroup(dateAxis(id, points, marks), [plot], { compact: true });
 }
 
+function dotsOf(label: string, points: readonly TrendPoint[]): PlotSeries {
+  const apart = points.flatMap((point) => [placeOf(point), [dayOf(point), null] as const]);
+  return { label, colour: "var(--unknown)", isDot: true, points: apart };
+}
+
+/** The recent points of a line that have a caveat. */
+function markedOf({ points }: TrendLine): readonly TrendPoint[] {
+  return points.slice(-DOTS_MAX).filter(({ measured }) => trackedValue(measured).isMarked);
+}
+
 /** Each line's latest value, and what may have distorted those values. */
 function latestText(lines: readonly TrendLine[]): string {
   const latest = lines.flatMap(({ target, points, stalled }) => {
     const [point] = [...points.slice(-1), ...stalled.slice(-1)].toSorted((a, b) => dayOf(b) - dayOf(a));
     if (point === undefined) return [];
-    const caveats = stalled.includes(point) ? ["the host stalled"] : caveatClauses(point.measured);
+    const caveats = stalled.includes(point) ? [STALLED_CLAUSE] : caveatClauses(point.measured);
     const value = `${caveats.length === 0 ? "" : MARK}${formatMetric(point.measured)}`;
     return { text: `${target} ${value}${labelNote(point.suiteRun.label)}`, caveats };
   });

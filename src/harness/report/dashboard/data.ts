@@ -1,10 +1,12 @@
 /** Collects the data of the dashboard's script. */
 
+import { getOrAdd } from "../../../base/get-or-add.ts";
 import { methodKey } from "../../metrics/method.ts";
 import { type PlanVersions, planVersionsOf } from "../../metrics/trends/plan-versions.ts";
 import { Successions } from "../../metrics/trends/successions.ts";
 import { type SuiteEntry, type SuiteMetric, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
 import { median } from "../../stats/median.ts";
+import { caveatClauses, STALLED_CLAUSE } from "../text/baselines.ts";
 import { startTimeOf } from "../text/dates.ts";
 import { entryHeadline } from "../text/suite-answer.ts";
 import type { ReportLinks } from "./links.ts";
@@ -65,7 +67,20 @@ function rowData(
       const stalled = runs.flatMap((run, column) => (run?.stalledFigures?.some(isOwn) ? [column] : []));
       const methods = changesIn(all((run) => methodKey(shownMetrics(run).find(isOwn) ?? {})));
       const noise = noiseOf(values.filter((_, column) => !stalled.includes(column)));
-      return { name, unit, better, values, ...(stalled.length > 0 && { stalled }), methods, noise };
+      const caveats = new Map<string, number[]>();
+      for (const [column, run] of runs.entries()) {
+        const clauses = stalled.includes(column) ? [STALLED_CLAUSE] : caveatClauses(run?.figures.find(isOwn) ?? {});
+        for (const clause of clauses) getOrAdd(caveats, clause, () => []).push(column);
+      }
+      return {
+        name,
+        unit,
+        better,
+        values,
+        ...(caveats.size > 0 && { caveats: Object.fromEntries(caveats) }),
+        methods,
+        noise,
+      };
     }),
   };
 }

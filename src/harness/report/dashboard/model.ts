@@ -32,8 +32,8 @@ export interface RowData {
 
 export interface MetricData extends Pick<Metric, "name" | "unit" | "better"> {
   readonly values: readonly (number | null)[];
-  /** The indexes of the values that were measured while the host stalled. Absent if there are none. */
-  readonly stalled?: readonly number[];
+  /** By what may have distorted them, such as "the host stalled", the indexes of the values. Absent if none has any. */
+  readonly caveats?: Readonly<Record<string, readonly number[]>>;
   /** Each method of measurement, from the index at which it began. Only values of one method are comparable. */
   readonly methods: readonly (readonly [from: number, method: string])[];
   /** The largest logarithmic ratio of two values that counts as noise. Null if there are too few values to tell. */

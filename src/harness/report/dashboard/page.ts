@@ -1,6 +1,7 @@
 /** Assembles the trend dashboard (index.html) from the suite history. */
 
 import { compiledUrl } from "../../../env/node/compiled.ts";
+import { UNMARKED_MIN } from "../../metrics/trends/baseline.ts";
 import type { SeriesStanding } from "../../metrics/trends/standing.ts";
 import { type Trend, trendsOf, withOpenRegression } from "../../metrics/trends/trends.ts";
 import type { SuiteRun } from "../../model/suite-run.ts";
@@ -10,6 +11,7 @@ import { type Provenance, provenanceHtml } from "../document/provenance.ts";
 import { factTable } from "../document/table.ts";
 import { packed, plotScript } from "../plot/script.ts";
 import { baselineLevel } from "../text/baselines.ts";
+import { MARK } from "../text/indicative.ts";
 import { TargetNames, targetsOfSuiteRun } from "../text/target-names.ts";
 import { stepsTable } from "./change-points.ts";
 import { chartId, targetsOf, trendChart } from "./charts.ts";
@@ -33,8 +35,7 @@ const LEAD_CHARTS_MAX = 3;
 
 const PAIRED_NOTE =
   "In a chart of a change, each point compares a suite run's build with the previous build on the same host. The band is the confidence interval, and is pale where too few pairs left it unbounded.";
-const TREND_NOTE =
-  "In a chart of measured values, each baseline is that of the latest kind of host. A red line marks an unresolved regression. A dashed line marks a past regression, an improvement, a change of the host's speed or an edit of the plan. A recent point has a halo if that speed had changed, or a node was shared. A value that was measured while the host stalled stands apart from its line, and enters no baseline.";
+const TREND_NOTE = `In a chart of measured values, each baseline is that of the latest kind of host. A red line marks an unresolved regression. A dashed line marks a past regression, an improvement, a change of the host's speed or an edit of the plan. A recent point has a halo if that speed had changed, or a node was shared. A value with ${MARK} may be distorted, for example by a stall of the host. A baseline leaves such values out if it has ${UNMARKED_MIN} others, and otherwise has a ${MARK} itself. If a stall left a run undecided, its value stands apart from its line, and enters no baseline.`;
 
 interface DashboardInput {
   /** The reports folder, for use in displayed commands. */
@@ -169,8 +170,8 @@ function withBaselines(trend: Trend, standings: readonly SuiteStanding[], names:
   const lines = trend.lines.map((line) => {
     const standing = ofTrend.find(({ series }) => names.shorten(series.target) === line.target);
     if (standing === undefined || standing.baselineFrom === null) return line;
-    const value = baselineLevel(standing);
-    return value === null ? line : { ...line, baseline: { value, suiteRun: standing.baselineFrom } };
+    const level = baselineLevel(standing);
+    return level === null ? line : { ...line, baseline: { ...level, suiteRun: standing.baselineFrom } };
   });
   return { ...trend, lines };
 }

@@ -44,11 +44,11 @@ header .charts { grid-template-columns: repeat(auto-fit, minmax(min(100%, 380px)
 .suite-runs { list-style: none; padding: 0; } .suite-runs li { border-top: 1px solid var(--line); padding: 8px 0; } .suite-runs p { margin: 6px 0 2px; } .suite-runs pre { margin: 2px 0 8px; }
 .suite-runs li:target { background: var(--card); box-shadow: -8px 0 var(--card), -12px 0 var(--get-linearizable); } .suite-runs li { scroll-margin-top: 40px; }
 .suite-runs p { max-width: none; } .suite-runs .warning { padding: 4px 10px; } .suite-runs details { margin: 4px 0 0; }
-#chosen { position: sticky; bottom: 0; z-index: 2; max-height: 70vh; overflow: auto; background: var(--card); border: 1px solid var(--line);
+#chosen { position: sticky; bottom: 0; z-index: 2; max-height: 60vh; overflow: auto; background: var(--card); border: 1px solid var(--line);
   border-top: 4px solid var(--get-linearizable); border-radius: 8px 8px 0 0; padding: 8px 16px 16px; box-shadow: 0 -6px 24px rgb(0 0 0 / 18%); }
 #chosen[hidden] { display: none; } #chosen h2 { margin: 4px 0; } #chosen button { float: right; font: inherit; padding: 4px 12px; }
 #chosen table { font-size: 13px; } #chosen th { text-align: left; white-space: normal; }
-#chosen thead th:last-child { text-align: right; } #chosen td { padding: 4px 6px; } #chosen td.text { min-width: 8em; overflow-wrap: anywhere; }
+#chosen thead th:last-child { text-align: right; } #chosen td { padding: 4px 6px; } #chosen td.doubtful { white-space: normal; } #chosen td.text { min-width: 8em; overflow-wrap: anywhere; }
 @media screen and (max-width: 500px) {
   .lead h1 { font-size: 19px; }
   .regressions, .run { padding: 8px; } .data td.name { font-weight: 400; }

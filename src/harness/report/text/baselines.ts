@@ -1,20 +1,23 @@
 /** A suite run's metrics beside their baselines, as a table for the terminal, Markdown and the trend dashboard. */
 
-import { DETECTION_RUNS } from "../../metrics/trends/baseline.ts";
-import { type SeriesStanding, seriesSubject, standingsOf } from "../../metrics/trends/standing.ts";
+import { baselineOf, DETECTION_RUNS, type MarkedValue } from "../../metrics/trends/baseline.ts";
+import { type Regression, type SeriesStanding, seriesSubject, standingsOf } from "../../metrics/trends/standing.ts";
 import { floorOf } from "../../metrics/trends/trends.ts";
 import { caveatOf } from "../../model/caveats.ts";
-import { formatChange, formatCount, formatMetric } from "../../model/format.ts";
+import { capitalize, formatChange, formatCount, formatMetric } from "../../model/format.ts";
 import type { SuiteMetric, SuiteRun } from "../../model/suite-run.ts";
-import { median } from "../../stats/median.ts";
 import type { Text, TextBlock } from "../document/result.ts";
 import { MARK } from "./indicative.ts";
+import { MARKED_BASELINE_TEXT, markedText } from "./regression.ts";
 
 /** The rows that leave room for the verdict on a terminal's last screen. */
 export const BRIEF_ROWS = 10;
 
 /** A series that cannot detect a change of this size is too coarse to rely on. */
 const COARSE_PERCENT = 20;
+
+/** The caveat of a value whose run a stall left undecided. */
+export const STALLED_CLAUSE = "the host stalled";
 
 const HIDDEN_TITLE = "noise can hide";
 
@@ -24,7 +27,7 @@ export interface BaselineRow {
   /** Undefined if the run did not measure it. */
   readonly measured: SuiteMetric | undefined;
   /** In the metric's unit. Null if the series has no earlier value. */
-  readonly baseline: number | null;
+  readonly baseline: MarkedValue | null;
   readonly detectable: SeriesStanding["detectable"];
   /** Why the value may mislead, each as a clause such as "the host stalled". */
   readonly caveats: readonly string[];
@@ -51,14 +54,18 @@ export function baselineRows(
 }
 
 /** The level with which a series' latest value is compared, in the metric's unit. Null without an earlier value. */
-export function baselineLevel({ baseline, regression, suspicion }: SeriesStanding): number | null {
-  return regressedFrom(regression) ?? suspicion?.before ?? (baseline.length === 0 ? null : median(baseline));
+export function baselineLevel({ baseline, regression, suspicion }: SeriesStanding): MarkedValue | null {
+  return regressedFrom(regression) ?? (suspicion && levelBefore(suspicion)) ?? baselineOf(baseline);
+}
+
+function levelBefore({ before, isBeforeMarked }: Pick<Regression, "before" | "isBeforeMarked">): MarkedValue {
+  return { value: before, isMarked: isBeforeMarked };
 }
 
 /** An inherited regression's `before` is the baseline of another series. */
-function regressedFrom(regression: SeriesStanding["regression"]): number | null {
+function regressedFrom(regression: SeriesStanding["regression"]): MarkedValue | null {
   if (regression === null) return null;
-  return regression.inheritedAcross === null ? regression.before : regression.ownBaseline;
+  return regression.inheritedAcross === null ? levelBefore(regression) : regression.ownBaseline;
 }
 
 /** Says how many series are too coarse to rely on, and what to do. Null if none is. */
@@ -82,7 +89,7 @@ function rowOf(standing: SeriesStanding, name: string): BaselineRow {
   const isOwn = ({ name }: SuiteMetric): boolean => name === series.metric;
   const stalled = run.stalledFigures?.find(isOwn);
   const measured = (run.noisyFigures ?? run.figures).find(isOwn) ?? stalled;
-  const leftOut = stalled === undefined ? run.noisyFigures && "other work shared the node" : "the host stalled";
+  const leftOut = stalled === undefined ? run.noisyFigures && "other work shared the node" : STALLED_CLAUSE;
   const whyLeftOut = leftOut === undefined ? null : `${leftOut}, so the value enters no baseline`;
   return {
     name,
@@ -124,6 +131,7 @@ export function baselineBlocks(rows: readonly BaselineRow[], rowsMax: number, is
   const notes = [
     isCut ? `These are the ${rowsMax} of ${formatCount(rows.length)} metrics ${which}.` : "",
     caveats.length === 0 || isWide ? "" : `${MARK} marks a value that may be distorted: ${legend}.`,
+    shown.some((row) => row.measured && row.baseline?.isMarked) ? `${capitalize(MARKED_BASELINE_TEXT)}.` : "",
     canDetect
       ? `"${HIDDEN_TITLE}" is the size below which ${DETECTION_RUNS} suite runs may fail to confirm a lasting change.`
       : "",
@@ -158,7 +166,9 @@ function byImportance(a: BaselineRow, b: BaselineRow): number {
 
 /** A baseline's values were raised to their floor, so this value is too. */
 function ratioOf({ measured, baseline }: BaselineRow): number | null {
-  return measured === undefined || baseline === null ? null : Math.max(measured.value, floorOf(measured)) / baseline;
+  return measured === undefined || baseline === null
+    ? null
+    : Math.max(measured.value, floorOf(measured)) / baseline.value;
 }
 
 function cellsOf(row: BaselineRow): readonly Text[] {
@@ -168,12 +178,7 @@ function cellsOf(row: BaselineRow): readonly Text[] {
   const ratio = ratioOf(row);
   if (baseline === null || ratio === null) return [name, value, "none yet", ""];
   // The margin covers the rounding of the logarithm in which a baseline is kept.
-  const bound = baseline < floorOf(measured) * 1.001 ? "≤" : "";
+  const bound = baseline.value < floorOf(measured) * 1.001 ? "≤" : "";
   const change = formatChange(ratio);
-  return [
-    name,
-    value,
-    bound + formatMetric({ ...measured, value: baseline }),
-    hasRegressed ? { text: change, style: "bad" } : change,
-  ];
+  return [name, value, bound + markedText(baseline, measured), hasRegressed ? { text: change, style: "bad" } : change];
 }

@@ -1,12 +1,24 @@
 /** Describes an unresolved regression, for a suite's outcome and for the trend dashboard. */
 
+import { type MarkedValue, UNMARKED_MIN } from "../../metrics/trends/baseline.ts";
 import { hostKind } from "../../metrics/trends/host-kinds.ts";
 import type { MetricPoint, Regression, SeriesRun } from "../../metrics/trends/standing.ts";
 import { floorOf } from "../../metrics/trends/trends.ts";
 import { isSameSource } from "../../model/build.ts";
 import { formatChange, formatMetric } from "../../model/format.ts";
-import { type Acceptance, runSubject, type SuiteEntry, testedBuild } from "../../model/suite-run.ts";
+import { type Acceptance, runSubject, type SuiteEntry, type SuiteMetric, testedBuild } from "../../model/suite-run.ts";
+import { MARK } from "./indicative.ts";
 import { metricPhrase } from "./metric-change.ts";
+
+type Levels = Pick<Regression, "first" | "before" | "isBeforeMarked" | "after">;
+
+/** Explains the mark of a baseline. */
+export const MARKED_BASELINE_TEXT: string = `a baseline with ${MARK} includes values that may be distorted, because it has fewer than ${UNMARKED_MIN} others`;
+
+/** A value or a baseline, with its mark if it has one. */
+export function markedText({ value, isMarked }: MarkedValue, { unit }: Pick<SuiteMetric, "unit">): string {
+  return `${isMarked ? MARK : ""}${formatMetric({ value, unit })}`;
+}
 
 /** The logarithmic size, for sorting. */
 export function regressionSize({ before, after }: Pick<Regression, "before" | "after">): number {
@@ -14,19 +26,17 @@ export function regressionSize({ before, after }: Pick<Regression, "before" | "a
 }
 
 /** The baseline or the current level. */
-export function levelText(
-  regression: Pick<Regression, "first" | "before" | "after">,
-  which: "before" | "after",
-): string {
+export function levelText(regression: Levels, which: "before" | "after"): string {
   const value = regression[which];
   const { measured } = regression.first;
   // Tiny values, such as no errors at all, were raised to their floor, so show them as "at most". The margin
   // covers the logarithm's rounding.
-  return `${value < floorOf(measured) * 1.001 ? "at most " : ""}${formatMetric({ ...measured, value })}`;
+  const bound = value < floorOf(measured) * 1.001 ? "at most " : "";
+  return bound + markedText({ value, isMarked: which === "before" && regression.isBeforeMarked }, measured);
 }
 
 /** For example "median get latency rose from 2.00 ms to 6.00 ms (3.00 times)". */
-export function levelChangeText(metric: string, change: Pick<Regression, "first" | "before" | "after">): string {
+export function levelChangeText(metric: string, change: Levels): string {
   const { before, after } = change;
   const levels = `from ${levelText(change, "before")} to ${levelText(change, "after")}`;
   return `${metricPhrase(metric)} ${after > before ? "rose" : "fell"} ${levels} (${formatChange(after / before)})`;
@@ -74,7 +84,7 @@ export function inheritanceText({ first, inheritedAcross, ownBaseline }: Regress
     inheritedAcross === "host"
       ? `on another kind of host (${hostKind(first.suiteRun.machine)})`
       : `with another ${inheritedAcross === "plan" ? "version of the plan" : "method of measurement"}`;
-  const baseline = formatMetric({ ...first.measured, value: ownBaseline });
+  const baseline = markedText(ownBaseline, first.measured);
   return `; it was confirmed ${where}, and this one is not back at its own baseline of ${baseline}`;
 }
 

@@ -35,6 +35,8 @@ import {
   inheritanceText,
   levelStartOf,
   levelText,
+  MARKED_BASELINE_TEXT,
+  markedText,
   onsetText,
   planChangeText,
   regressionHeadline,
@@ -186,7 +188,11 @@ function suspicionWarning(tracked: readonly SeriesStanding[]): readonly Evidence
   const summary = `${finding}, but not confirmed as a regression yet: ${describe(largest)}${more}`;
   // Say how to accept a step change, because it may never be confirmed, and would then warn forever.
   const acceptance = largest.kind === "step" ? [acceptanceText(largest.series, largest.first.suiteRun)] : [];
-  const details = [...acceptance, ...others.map(describe)];
+  const details = [
+    ...acceptance,
+    ...others.map(describe),
+    ...markRemark([largest, ...others].some((one) => one.isBeforeMarked)),
+  ];
   const entries = new Map([largest, ...others].map(({ series }) => [runSubject(series), series]));
   const suspected = [...entries.values()].map(({ plan, target }) => ({ plan, target }));
   return [{ subject: SUSPECTED_SUBJECT, kind: "warning", summary, suspected, ...(details.length > 0 && { details }) }];
@@ -241,6 +247,10 @@ function methodChangeWarnings(tracked: readonly SeriesStanding[]): readonly Evid
   });
 }
 
+function markRemark(isMarked: boolean): readonly string[] {
+  return isMarked ? [MARKED_BASELINE_TEXT] : [];
+}
+
 function regressionEvidence(
   run: SuiteEntry,
   series: MetricSeries,
@@ -257,6 +267,7 @@ function regressionEvidence(
     summary: `${regressionHeadline(run, series.metric, regression)} ${onset}${inheritanceText(regression)}${doubt}`,
     details: [
       acceptanceText({ ...series, target: measured.target }, levelStartOf(regression)),
+      ...markRemark(regression.isBeforeMarked || regression.ownBaseline?.isMarked === true),
       `repeat: ${measured.command}`,
     ],
   };
@@ -298,21 +309,23 @@ function thresholdEvidence(
     return { subject, kind: "inconclusive", cause: "not-comparable", summary };
   }
   const level = (value: number): string => formatMetric({ value, unit: measured.unit });
-  const values = `${level(measured.value)} (baseline ${level(result.baseline)}, limit ${level(result.limit)})`;
+  const values = `${level(measured.value)} (baseline ${markedText(result.baseline, measured)}, limit ${level(result.limit)})`;
   // Explain why this baseline differs from that in the table of metrics, which includes the values that missed.
-  const leftOut =
-    result.misses === 0
+  const remarks = [
+    ...(result.misses === 0
       ? []
-      : [`this baseline leaves out ${plural(result.misses, "earlier value")} that missed the threshold`];
+      : [`this baseline leaves out ${plural(result.misses, "earlier value")} that missed the threshold`]),
+    ...markRemark(result.baseline.isMarked),
+  ];
   if (result.status === "PASS")
     return {
       subject,
       kind: "pass",
       summary: `${subject}: met with ${values}`,
-      ...(result.misses > 0 && { details: leftOut }),
+      ...(remarks.length > 0 && { details: remarks }),
     };
   const entry = { plan: run.plan, target: run.target };
-  const details = [acceptanceText({ ...entry, metric }, current), ...leftOut, repeat];
+  const details = [acceptanceText({ ...entry, metric }, current), ...remarks, repeat];
   return { subject, kind: "threshold", entry, summary: `${subject}: missed with ${values}`, details };
 }
 

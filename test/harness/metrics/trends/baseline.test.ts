@@ -251,3 +251,15 @@ test("where higher is better, a drop is the regression; a change under 5% or of 
   assert.equal(reported(levels([30, 100], [9, 200]), "higher").at(-1), null);
   assert.deepEqual(alarms(levels([30, 100], [30, 104], [2, 900], [1, 100])), []);
 });
+
+test("marked values hide no regression, even if they have filled the baseline, and confirm one like any others", () => {
+  const regressionAfter = (...groups: readonly (readonly [length: number, value: number, isMarked?: boolean])[]) => {
+    const tracker = new BaselineTracker("lower");
+    for (const [length, value, isMarked] of groups) for (let i = 0; i < length; i++) tracker.add(value, isMarked);
+    return tracker.regression && [Math.round(tracker.regression.before), tracker.regression.isBeforeMarked];
+  };
+  assert.deepEqual(regressionAfter([7, 400, true], [6, 100], [6, 400]), [100, false]);
+  assert.deepEqual(regressionAfter([30, 400, true], [6, 100], [6, 400]), [100, false]);
+  assert.deepEqual(regressionAfter([6, 100], [3, 400, true]), [100, false]);
+  assert.deepEqual(regressionAfter([6, 100, true], [3, 400]), [100, true]);
+});

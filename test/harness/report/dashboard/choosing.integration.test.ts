@@ -61,6 +61,28 @@ test("clicking two runs compares them, with the change of each metric", { skip }
   });
 });
 
+test("the panel marks a value that may be distorted, and leaves the selected row in view", { skip }, async () => {
+  const qualifiers = [{ kind: "host-stall", isMostOfInterval: false }];
+  const marked = HISTORY.map((suiteRun, i) => ({
+    ...suiteRun,
+    runs: suiteRun.runs.map((run) => ({
+      ...run,
+      figures: run.figures.map((metric) => (i === HISTORY.length - 1 ? { ...metric, qualifiers } : metric)),
+    })),
+  }));
+  const choose = async (page: Page): Promise<void> => {
+    await page.evaluate(`${CELL(0, 1)}.scrollIntoView({ block: "end" }); ${CELL(0, 1)}.click()`);
+    await page.until(`!${PANEL}.hidden`);
+    assert.match(
+      String(await page.evaluate(`${PANEL}.textContent`)),
+      /put\.steady\.p50~[\d.]+ ms \(the host stalled\)/,
+    );
+    const hit = `((box) => document.elementFromPoint(box.x + 5, box.y + 5))(${CELL(0, 2)}.getBoundingClientRect())`;
+    assert.equal(await page.evaluate(`${hit} === ${CELL(0, 2)}`), true, "a click reaches the next run of the row");
+  };
+  for (const width of [1280, 390]) await withDashboard({ width, dark: false }, choose, marked);
+});
+
 test("a metric whose method changed between two runs is neither better nor worse", { skip }, async () => {
   const upgraded = HISTORY.map((suiteRun, i) => ({
     ...suiteRun,

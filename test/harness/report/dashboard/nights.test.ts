@@ -4,6 +4,7 @@ import fs, { existsSync, readdirSync, readFileSync, statSync, writeFileSync } fr
 import { syncBuiltinESMExports } from "node:module";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
+import { evidenceOf } from "../../../../src/harness/model/outcome.ts";
 import { relinkPage } from "../../../../src/harness/report/dashboard/back-links.ts";
 import { writeDashboard } from "../../../../src/harness/report/dashboard/write.ts";
 import { htmlDocument } from "../../../../src/harness/report/document/document.ts";
@@ -70,6 +71,19 @@ test("a value of a stalled run is drawn apart, and enters no baseline", async (t
   assert.deepEqual(suiteRunResult(stalled, fake.reports, fake.reports, readSuiteHistory).exported, []);
   await runNights(fake, [stalledAt(320), stalledAt(320), 2]);
   assert.match(textOf(indexIn(fake)), /on ts\)\s*2\.00 ms\s*2\.00 ms\s*0 %/);
+});
+
+test("a marked value of a run that passed is marked in the chart, and so is a threshold's baseline", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  const qualifiers = [{ kind: "host-stall", isMostOfInterval: false }];
+  const marked = { figures: measuring(8).figures.map((metric) => ({ ...metric, qualifiers })) };
+  const threshold = "thresholds: [put.steady.p99 < baseline + 50%]";
+  const resultOf = ({ outcome }) =>
+    evidenceOf(outcome).find(({ subject }) => subject.includes("baseline + 50%")).summary;
+  assert.match(resultOf((await runNights(fake, [marked, 2], threshold)).at(-1)), /met with .*baseline ~8\.00 ms/);
+  const labels = plotsOf(indexIn(fake))[0].series.map(({ label }) => label);
+  assert.deepEqual(labels, ["ts", "~baseline", "~ may be distorted"]);
+  assert.match(resultOf((await runNights(fake, [2, 2, 2, 2, 4], threshold)).at(-1)), /missed with .*baseline 2\.00 ms/);
 });
 
 test("a pass against the previous build says by how much, and no caveat of another run qualifies that", async (t) => {

@@ -59,6 +59,28 @@ test("each value has its own caveats: by number in the terminal, and in words on
   assert.equal(result.outcome.status, "PASS");
 });
 
+function stalled(ms: number) {
+  return p99(ms).map((metric) => ({ ...metric, qualifiers: [{ kind: "host-stall", isMostOfInterval: false }] }));
+}
+
+test("a baseline that includes a marked value is marked in every output", async (t) => {
+  const { result, text, page } = await shownAfter(t, [stalled(20), p99(5)]);
+  assert.match(text, / on ts +5\.00 ms +~20\.0 ms +-75 %$/m);
+  assert.ok(resultMarkdown(result).replaceAll("\\", "").includes("| 5.00 ms | ~20.0 ms |"));
+  assert.ok(page.includes("|5.00 ms|~20.0 ms|"), page);
+  for (const shown of [text, page]) assert.match(shown, /A baseline with ~ includes values that may be distorted/);
+});
+
+slowTest("five unmarked values replace the marked ones, and a marked value is still compared", async (t) => {
+  const marked = Array.from({ length: 6 }, () => stalled(20));
+  const unmarked = [5, 5, 5, 5].map(p99);
+  assert.match((await shownAfter(t, [...marked, ...unmarked, p99(5)])).text, / on ts +5\.00 ms +~20\.0 ms /);
+  const { text } = await shownAfter(t, [...marked, ...unmarked, p99(5), stalled(20)]);
+  assert.match(text, / on ts +~20\.0 ms +5\.00 ms +4\.00 times /);
+  assert.match(text, /Far from its baseline/);
+  assert.doesNotMatch(text, /A baseline with/);
+});
+
 slowTest("a regression is shown against the baseline from before it", async (t) => {
   const { text } = await shownAfter(t, [5, 5, 5, 5, 5.2, 5.2, 5.2, 40, 40, 40].map(p99));
   assert.match(text, / on ts +40\.0 ms +5\.00 ms +8\.00 times +23 % rise$/m);
@@ -81,7 +103,7 @@ test("of many metrics, the last screen has the ten that moved most, and the othe
   const { result, text, page } = await shownAfter(t, [night(() => 1), night((i) => 1 + (i % 2 ? -i : i) / 100)]);
   const indexesIn = (shown: string) => [...shown.matchAll(/capac1(\d\d)\b/g)].map(([, index]) => Number(index));
   assert.deepEqual(indexesIn(text), [29, 27, 25, 23, 28, 21, 26, 24, 19, 22]);
-  assert.match(text, /capac129\.throughput +~14,200\/s +20,000\/s +-29 %$/m);
+  assert.match(text, /capac129\.throughput +~14,200\/s +~20,000\/s +-29 %$/m);
   // The metric that the suite names was not measured, and counts too.
   assert.match(text, /^These are the 10 of 31 metrics that moved most\.\n~ marks /m);
   for (const shown of [terminalText(result, { verbose: true }), resultMarkdown(result), page])

@@ -27,6 +27,8 @@ interface Kept {
   readonly folds: readonly number[];
 }
 
+/** The room between a selected cell and the panel, which shows the next row. */
+const PANEL_GAP_PX = 32;
 const OUTCOMES: Readonly<Record<string, string>> = {
   "✓": "passed",
   "!": "passed with a warning",
@@ -68,22 +70,25 @@ function metricsOf({ row, at }: ChosenRun): readonly (MetricData & { readonly va
   });
 }
 
-/** A metric's values, and their change, which is coloured only if the runs are comparable and it exceeds the noise. */
+/** A metric's values, and their change, coloured only if they are comparable, unmarked and beyond the noise. */
 function metricRow(name: string, runs: readonly ChosenRun[], isComparable: boolean): Html {
   const values = runs.map((run) => metricsOf(run).find((metric) => metric.name === name));
   const [a, b] = values;
-  const isStalled = runs.map(({ at }, i) => values[i]?.stalled?.includes(at) === true);
+  const caveats = runs.map(({ at }, i) =>
+    Object.entries(values[i]?.caveats ?? {}).flatMap(([clause, columns]) => (columns.includes(at) ? clause : [])),
+  );
   let change = runs.length > 1 ? html`<td></td>` : null;
   if (a !== undefined && b !== undefined) {
     const ratio = b.value / a.value;
     const isNoise = a.noise === null || b.noise === null || Math.abs(Math.log(ratio)) <= Math.max(a.noise, b.noise);
-    change = html`<td class="${isComparable && !isNoise && !isStalled.includes(true) ? changeKind(ratio, a.better) : ""}">${formatChange(ratio)}</td>`;
+    change = html`<td class="${isComparable && !isNoise && caveats.flat().length === 0 ? changeKind(ratio, a.better) : ""}">${formatChange(ratio)}</td>`;
   }
   const breakable = name.split(/(?<=\.)/).map((part) => html`${part}<wbr>`);
   const cells = values.map((one, i) => {
     if (one === undefined) return html`<td>${NO_VALUE}</td>`;
-    return isStalled[i]
-      ? html`<td class="doubtful">~${formatMetric(one)} (host stalled)</td>`
+    const own = caveats[i] ?? [];
+    return own.length > 0
+      ? html`<td class="doubtful">~${formatMetric(one)} <small>(${own.join("; ")})</small></td>`
       : html`<td>${formatMetric(one)}</td>`;
   });
   return html`<tr><th scope="row">${breakable}</th>${cells}${change}</tr>`;
@@ -153,16 +158,21 @@ function select(data: DashboardData, cells: readonly Cell[]): void {
   const clicked = chosen.map((cell) => runOf(data, cell));
   keep({ chosen: clicked.map(({ row, startedAt }) => [row.label, startedAt]) });
   const runs = clicked.toSorted((a, b) => Date.parse(a.startedAt) - Date.parse(b.startedAt));
-  if (runs[0] === undefined) return;
-  (panel.querySelector("h2") as HTMLElement).textContent =
-    runs.length > 1 ? "Two runs side by side" : runs[0].row.label;
-  (panel.querySelector("div") as HTMLElement).innerHTML = details(data.folder, runs).markup;
+  if (runs[0] !== undefined) {
+    (panel.querySelector("h2") as HTMLElement).textContent =
+      runs.length > 1 ? "Two runs side by side" : runs[0].row.label;
+    (panel.querySelector("div") as HTMLElement).innerHTML = details(data.folder, runs).markup;
+  }
+  // The browser then keeps whatever it scrolls into view, such as the focused cell, above the panel.
+  document.documentElement.style.scrollPaddingBottom = panel.hidden ? "" : `${panel.offsetHeight + PANEL_GAP_PX}px`;
 }
 
 async function choose(cell: Cell): Promise<void> {
   if (cell.textContent === "") return;
   const data = await loadData();
   select(data, chosen.includes(cell) ? chosen.filter((one) => one !== cell) : [...chosen.slice(-1), cell]);
+  // The next run is usually chosen from the same row, which the panel may have covered.
+  cell.scrollIntoView({ block: "nearest", inline: "nearest" });
 }
 
 async function clear(): Promise<void> {
