@@ -6,11 +6,11 @@
 import { sum } from "../../base/sum.ts";
 import type { RunHistory } from "../history/run-history.ts";
 import type { Doubt } from "../model/doubts.ts";
-import { plural } from "../model/format.ts";
+import { formatCount, plural } from "../model/format.ts";
 import { traitsOf } from "../model/store-traits.ts";
 import type { CheckResult, Finding, VerdictKind } from "../model/verdict.ts";
 import type { Budget } from "./budget.ts";
-import { type CheckLabels, Findings, sentenceOf } from "./findings.ts";
+import { type CheckLabels, Findings, increase, sentenceOf } from "./findings.ts";
 import { Gaps } from "./gaps/gaps.ts";
 import { IndexedHistory } from "./index/history.ts";
 import type { Continuation } from "./index/past.ts";
@@ -186,8 +186,7 @@ export class Analysis {
     const { doubt: other = null } = presentation;
     // A later epoch may bring the missing data, but does not repeat the model's doubt.
     const doubt = this.replay.history.continuation === null ? (other ?? ownDoubt) : (ownDoubt ?? other);
-    const causes =
-      own === undefined || own.explainedBy.size === 0 ? "" : ` (see the ${[...own.explainedBy].join(" and the ")})`;
+    const causes = this.#causesText(kind.name);
     const rules = kind.rules?.filter((rule) => own?.rules.has(rule));
     const soFar = this.uses(kind.name, "anomalies") + others.length;
     const rulesSoFar = kind.rules?.filter((rule) => this.uses(kind.name, `violated ${rule}`) > 0);
@@ -223,6 +222,16 @@ export class Analysis {
       : all.some(({ unresolved }) => unresolved > 0)
         ? "unknown"
         : "valid";
+  }
+
+  /** Refers to the other checks that list anomalies of this one. For watches it says how many, unless that is all. */
+  #causesText(check: ModelCheck): string {
+    const causes = [...(this.#anomalies.get(check)?.explainedBy ?? [])].map((cause) => `the ${cause}`).join(" and ");
+    const listed = this.uses(check, "listed anomalies");
+    if (check !== "watch" || listed === 0) return causes === "" ? "" : ` (see ${causes})`;
+    const others = this.uses(check, "anomalies") - listed;
+    // The causes of an earlier epoch are not known any more.
+    return others === 0 ? "" : ` (for ${formatCount(others)} of them, see ${causes || "the other checks"})`;
   }
 
   #doubt(check: ModelCheck, unresolved: number): Doubt | null {
@@ -300,6 +309,8 @@ function countRequests(replay: Replay): void {
 function violationCounts(anomalies: CheckAnomalies | undefined): Map<string, number> {
   const counts = new Map<string, number>();
   if (anomalies !== undefined) counts.set("anomalies", anomalies.total);
+  for (const { count = 1, related = 0 } of anomalies?.findings ?? [])
+    increase(counts, "listed anomalies", count + related);
   for (const rule of anomalies?.rules ?? []) counts.set(`violated ${rule}`, 1);
   return counts;
 }

@@ -233,12 +233,14 @@ export function findingLines(finding: Finding): string[] {
       .join(", ");
   const { steps = [], conflict } = counterexample ?? {};
   const context = steps.filter((_, at) => at !== conflict?.wrong && at !== conflict?.against);
+  const howOften = gapsText(finding) ?? plural(times, "time");
   const preceding = shownAfter ?? after;
   const subject = shownAfter !== undefined ? "This one" : times > 1 ? "The first" : "It";
   const circumstances = [
-    ...(Object.keys(byMember).length === 0 ? [] : [`${plural(times, "time")}. Members: ${listed(byMember)}.`]),
+    ...(Object.keys(byMember).length === 0 ? [] : [`${howOften}. Members: ${listed(byMember)}.`]),
     ...(preceding === undefined ? [] : [`${subject} came ${precedingText(preceding)}.`]),
     ...duringFault(finding),
+    ...[relatedText(finding) ?? []].flat(),
     ...(deviation === undefined ? [] : [deviationHint(deviation)]),
   ];
   return [
@@ -246,6 +248,17 @@ export function findingLines(finding: Finding): string[] {
     ...context.map((step) => `  Also: ${sentenceOf(step)}.`),
     ...(circumstances.length === 0 ? [] : [`  ${circumstances.join(" ")}`]),
   ];
+}
+
+/** For example "221 missed events in 3 gaps". Null for a finding of any other class. */
+export function gapsText({ count = 1, gaps }: Finding): string | null {
+  return gaps === undefined ? null : `${plural(count, "missed event")} in ${plural(gaps, "gap")}`;
+}
+
+/** Accounts for the anomalies that the check's summary counts, but the finding's `count` does not. */
+export function relatedText({ related }: Finding): string | null {
+  if (related === undefined) return null;
+  return `The same responses or keys have ${plural(related, "more anomaly", "more anomalies")}.`;
 }
 
 /** For anomalies that began without a fault and went on during some, names the fault with the most. */

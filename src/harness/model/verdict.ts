@@ -77,6 +77,13 @@ export interface Finding {
   readonly deviation?: Deviation;
   /** The number of anomalies of this class. `atNs` is the time of the earliest. */
   readonly count?: number;
+  /** For missed events: in how many gaps the watchers missed those `count` events. Absent up to 0.10.0. */
+  readonly gaps?: number;
+  /**
+   * Only in the check `watch`: the anomalies that this finding stands for beside `count`, because they concern the same
+   * responses or keys. Absent if there are none, and up to 0.10.0.
+   */
+  readonly related?: number;
   /** Set if the finding describes a later anomaly, which is more convincing than the earliest: its time. */
   readonly shownNs?: number | null;
   /** `count` by the member that responded, and by the fault that was active ("none" outside faults). */

@@ -45,6 +45,14 @@ for (const [name, { options, verdict, detectedBy, checks }] of Object.entries(RE
     });
     const results = now.checks.map((check) => `${check.check}: ${check.findings[0]?.text ?? check.summary}`).join("\n");
     equal(now.verdict, verdict, results);
+    for (const { summary, findings } of now.checks.filter(
+      ({ check, findings }) => check === "watch" && findings.length > 0,
+    )) {
+      const total = /(\d+) anomal/.exec(summary)?.[1];
+      const elsewhere = /for (\d+) of them/.exec(summary)?.[1] ?? 0;
+      const listed = findings.reduce((sum, { count = 1, related = 0 }) => sum + count + related, 0);
+      equal(listed + Number(elsewhere), Number(total), summary);
+    }
     if (detectedBy !== null) equal(now.checks.find(({ check }) => check === detectedBy)?.verdict, "invalid", results);
   });
 

@@ -135,12 +135,23 @@ const CASES: Readonly<Record<string, Cases>> = {
       written().opened(0, 2, 0).opened(1, 2, 0).event(1, "a", "1", 2, 1, 11),
     ],
     violated: [
-      [sent({ 2: null }), ["Resumable", "missed event", "it never received a = 1 (mod revision 2, version 1)"]],
+      [
+        sent({ 2: null }),
+        [
+          "Resumable",
+          "missed event",
+          "it jumped from its start at revision 2 to 3, and never received a = 1 (mod revision 2, version 1)",
+        ],
+      ],
       [sent({}, written().opened(0, 4, 0)), ["Resumable", "early event", "the watch starts at revision 4"]],
       // A dropped delete at the start revision, as in etcd issue 18089.
       [
         sent({ 2: null, 3: null, 4: null, 5: null }, written().opened(0, 5, 75)),
-        ["Resumable", "missed event", "it never received the delete of a (revision 5)"],
+        [
+          "Resumable",
+          "missed event",
+          "it jumped from its start at revision 5 to 6, and never received the delete of a (revision 5)",
+        ],
       ],
       [
         written()
@@ -150,14 +161,25 @@ const CASES: Readonly<Record<string, Cases>> = {
           .put("b", "10", 8, { at: [100, 110] })
           .event(0, "b", "9", 7, 2, 99)
           .event(1, "b", "10", 8, 3, 111),
-        ["Resumable", "missed event", "it never received b = 9 (mod revision 7, version 2)"],
+        [
+          "Resumable",
+          "missed event",
+          "it jumped from its start at revision 7 to 8, and never received b = 9 (mod revision 7, version 2)",
+        ],
       ],
     ],
   },
   Reliable: {
     upheld: [sent(), sent({ 5: null, 6: null }), sent({ 4: null }, only("a", "b", "all")).progress(0, 6, 99)],
     violated: [
-      [sent({ 4: null }), ["Reliable", "missed event", "it never received b = 3 (mod revision 4, version 1)"]],
+      [
+        sent({ 4: null }),
+        [
+          "Reliable",
+          "missed event",
+          "it jumped from revision 3 to 5, and never received b = 3 (mod revision 4, version 1)",
+        ],
+      ],
       [
         sent({ 6: null }).progress(0, 6, 99),
         ["Reliable", "missed event", "it never received a = 4 (mod revision 6, version 1)"],

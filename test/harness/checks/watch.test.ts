@@ -46,9 +46,17 @@ test("a complete, ordered event stream is valid, and a late watcher need not see
 
 test("an acknowledged write missing between two events, or before a progress notification, is reported", () => {
   const gap = written().opened(1, 2, 0).event(1, "a", "1", 2, 1, 11).event(1, "a", null, 4, 0, 51);
-  expect(gap, "invalid", ["Reliable", "missed event", "it never received a = 2 (mod revision 3, version 2)"]);
+  expect(gap, "invalid", [
+    "Reliable",
+    "missed event",
+    "it jumped from revision 2 to 4, and never received a = 2 (mod revision 3, version 2)",
+  ]);
   const first = written().opened(1, 2, 0).event(1, "a", "2", 3, 2, 31);
-  expect(first, "invalid", ["Resumable", "missed event", "it never received a = 1 (mod revision 2, version 1)"]);
+  expect(first, "invalid", [
+    "Resumable",
+    "missed event",
+    "it jumped from its start at revision 2 to 3, and never received a = 1 (mod revision 2, version 1)",
+  ]);
   const progress = written().opened(1, 2, 0).event(1, "a", "1", 2, 1, 11).progress(1, 3, 60);
   expect(progress, "invalid", ["Reliable", "missed event", "it never received a = 2 (mod revision 3, version 2)"]);
   deepEqual(
@@ -69,7 +77,7 @@ test("a missing write of unknown outcome is reported if another watcher received
   expect(history.event(2, "b", "2", 3, 1, 32), "invalid", [
     "Resumable",
     "missed event",
-    "it never received a = 1 (mod revision 2, version 1)",
+    "it jumped from its start at revision 2 to 3, and never received a = 1 (mod revision 2, version 1)",
   ]);
 });
 
@@ -86,14 +94,22 @@ test("a missing write of unknown outcome is reported if a read or a prev_kv obse
   const read = unacknowledged()
     .get("b", kv("2", 3), 4, { at: [60, 70], client: 7 })
     .opened(1, 2, 0);
-  const shown: RuleAnomaly = ["Reliable", "missed event", "it never received b = 2 (mod revision 3, version 1)"];
+  const shown: RuleAnomaly = [
+    "Reliable",
+    "missed event",
+    "it jumped from revision 2 to 4, and never received b = 2 (mod revision 3, version 1)",
+  ];
   expect(sentTheRest(read), "invalid", shown);
   const withPrevKv = unacknowledged()
     .delete("b", 1, 5, { at: [60, 70] })
     .opened(1, 2, 0)
     .opened(2, 5, 0)
     .event(2, "b", null, 5, 0, 71, { previous: kv("2", 3) });
-  const before: RuleAnomaly = ["Reliable", "missed event", "it never received b = 2 (mod revision 3, version 1)"];
+  const before: RuleAnomaly = [
+    "Reliable",
+    "missed event",
+    "it jumped from revision 2 to 4, and never received b = 2 (mod revision 3, version 1)",
+  ];
   expect(sentTheRest(withPrevKv), "invalid", before);
   // An impossible value is the read's anomaly, not the watcher's.
   const phantom = unacknowledged()
@@ -103,7 +119,11 @@ test("a missing write of unknown outcome is reported if a read or a prev_kv obse
 });
 
 test("a gap in the revisions is reported if the store is exclusive and the watch covers every key", () => {
-  const gap: RuleAnomaly = ["Reliable", "missed event", "it never received b = 2 (mod revision 3, version 1)"];
+  const gap: RuleAnomaly = [
+    "Reliable",
+    "missed event",
+    "it jumped from revision 2 to 4, and never received b = 2 (mod revision 3, version 1)",
+  ];
   expect(sentTheRest(unacknowledged().opened(1, 2, 0)), "invalid", gap);
   expect(sentTheRest(unacknowledged().opened(1, 2, 0, { from: "", to: null, kinds: "all" })), "invalid", gap);
   // The only write that can have made revision 3 is a put of b.
@@ -120,7 +140,11 @@ test("a gap in the revisions is reported if the store is exclusive and the watch
   const { operations, watchEvents, watchers } = sentTheRest(unacknowledged().opened(1, 2, 0));
   equal(check({ operations, watchEvents, watchers }, { exclusive: false }).verdict, "valid");
   const late = unacknowledged().opened(1, 2, 0).event(1, "a", "3", 4, 2, 51);
-  expect(late, "invalid", ["Resumable", "missed event", "it never received b = 2 (mod revision 3, version 1)"]);
+  expect(late, "invalid", [
+    "Resumable",
+    "missed event",
+    "it jumped from its start at revision 2 to 4, and missed 2 events, such as a = 1 (mod revision 2, version 1)",
+  ]);
   const progress = unacknowledged().opened(1, 5, 0).progress(1, 7, 60).opened(2, 4, 0).event(2, "a", "3", 4, 2, 51);
   expect(progress, "invalid", [
     "Reliable",

@@ -115,8 +115,12 @@ function addOccurrences(earlier: Finding, later: Finding): Finding {
     return Object.fromEntries(counts);
   };
   const [first = earlier] = foremostOf([earlier, later]);
+  const gaps = (earlier.gaps ?? 0) + (later.gaps ?? 0);
+  const related = (earlier.related ?? 0) + (later.related ?? 0);
   return {
     ...first,
+    ...(gaps > 0 && { gaps }),
+    ...(related > 0 && { related }),
     count: (earlier.count ?? 1) + (later.count ?? 1),
     byMember: sum("byMember"),
     byFault: sum("byFault"),

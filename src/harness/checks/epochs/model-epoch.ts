@@ -184,7 +184,9 @@ function dueAnomalies(
 }
 
 /** Identifies an anomaly across windows, in which its source has different indexes. */
-function nameOf(history: IndexedHistory, { check, rule, source, revision, isProven }: Anomaly): string {
+function nameOf(history: IndexedHistory, { check, rule, source, revision, isProven, missed }: Anomaly): string {
+  // A later window may find another response that has passed the same event, and another rule.
+  if (missed !== undefined) return [missed.watch, revision, isProven].join(" ");
   const response =
     typeof source === "number" ? [history.member(source), history.endNs(source)] : [source.member, source.atNs];
   return [check, rule, revision, isProven, ...response].join(" ");

@@ -1,5 +1,6 @@
 /** Collects the anomalies of a history, and reduces them to one finding per root cause. */
 
+import { sum } from "../../../base/sum.ts";
 import { harmRank } from "../../model/harm.ts";
 import type { Finding, FindingKind } from "../../model/verdict.ts";
 import { harmOfAnomaly } from "../../policy/anomaly-classes.ts";
@@ -19,6 +20,9 @@ interface Group {
   total: number;
   readonly tally: AnomalyCounts;
   readonly signatures: Set<string>;
+  /** The events that watches have skipped, which are part of `total` but not of `tally`, and their gaps. */
+  readonly missed: AnomalyCounts;
+  gaps: number;
 }
 
 type Explained = Group & { readonly explanation: Explanation };
@@ -82,6 +86,8 @@ export class Anomalies {
       total: 0,
       tally: new AnomalyCounts(),
       signatures: new Set(),
+      missed: new AnomalyCounts(),
+      gaps: 0,
     };
     this.#groups.set(name, group);
     if (atNs < group.atNs) Object.assign(group, { first: anomaly, atNs });
@@ -89,7 +95,8 @@ export class Anomalies {
     group.total++;
     if (signature !== undefined && group.signatures.has(signature)) return;
     if (signature !== undefined) group.signatures.add(signature);
-    group.tally.add(member, this.#faultAt(atNs));
+    if (anomaly.missed?.opensGap) group.gaps++;
+    (anomaly.missed === undefined ? group.tally : group.missed).add(member, this.#faultAt(atNs));
   }
 
   /**
@@ -122,10 +129,14 @@ export class Anomalies {
     const explained = selected.flatMap((group) =>
       proven.has(group) ? { ...group, explanation: explanationOf(group.first) } : [],
     );
-    for (const [root, { merged, followers }] of rootCauses(explained)) {
-      const tally = new AnomalyCounts();
-      for (const group of merged) tally.merge(group.tally);
-      resultOf(root).findings.push({ ...this.#findingOf(root, merged), ...tally.counts() });
+    const roots = rootCauses(explained);
+    const hasMissedRoot = [...roots.keys()].some(({ first }) => first.missed !== undefined);
+    for (const [root, { merged, followers }] of roots) {
+      const counts =
+        root.first.check === "watch"
+          ? countsOfWatch(root, [...merged, ...followers], hasMissedRoot ? explained : null)
+          : sumOf(merged.map(({ tally }) => tally)).counts();
+      resultOf(root).findings.push({ ...this.#findingOf(root, merged), ...counts });
       for (const group of [...merged, ...followers.filter(({ first }) => first.check === root.first.check)])
         resultOf(group).kinds.push({ rule: group.first.rule, class: root.explanation.class });
       for (const group of [...merged, ...followers]) {
@@ -153,6 +164,34 @@ export class Anomalies {
       ? { ...shown, rule: root.first.rule, atNs: first.atNs, shownNs: shown.atNs }
       : first;
   }
+}
+
+function sumOf(tallies: readonly AnomalyCounts[]): AnomalyCounts {
+  const total = new AnomalyCounts();
+  for (const tally of tallies) total.merge(tally);
+  return total;
+}
+
+/**
+ * The counts of a finding of the check `watch`, which add up to the anomalies of that check's summary. `assigned` are
+ * the root's groups. `all` are the proven groups if one finding is of missed events, which then counts those of every
+ * group: a gap spans many keys, whose groups may have begun with other anomalies.
+ */
+function countsOfWatch(
+  root: Explained,
+  assigned: readonly Explained[],
+  all: readonly Explained[] | null,
+): Pick<Finding, "count" | "byMember" | "byFault" | "gaps" | "related"> {
+  const own = assigned.filter(({ first }) => first.check === "watch");
+  const total = sum(own.map((group) => group.total - (all === null ? 0 : group.missed.count)));
+  if (all !== null && root.first.missed !== undefined) {
+    // A search may refute a history by one event of a gap, which need not be the one that opens it.
+    const gaps = Math.max(1, sum(all.map((group) => group.gaps)));
+    return { ...sumOf(all.map(({ missed }) => missed)).counts(), gaps, ...(total > 0 && { related: total }) };
+  }
+  const alike = own.filter((group) => mergeKey(kindOf(group)) === mergeKey(kindOf(root)));
+  const counts = sumOf(alike.map(({ tally }) => tally)).counts();
+  return { ...counts, ...(total > counts.count && { related: total - counts.count }) };
 }
 
 /** An anomaly that is not proven on its own rests on one possible log, which its reason must not state as a fact. */

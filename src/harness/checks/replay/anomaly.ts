@@ -34,6 +34,8 @@ export interface Anomaly {
   readonly isOptional?: boolean;
   /** Anomalies of one key and rule with the same signature show one deviation, and count once. */
   readonly signature?: string | undefined;
+  /** Set for an event that a watch has skipped. `opensGap` holds for one event of each gap. */
+  readonly missed?: { readonly watch: string; readonly opensGap: boolean };
   /** Only the revision in the response's header shows it: no key of the response is known to be wrong. */
   readonly isHeaderOnly?: boolean;
   /** The response shows the right write. Such anomalies are grouped apart, so that they cannot hide a wrong one. */
@@ -53,6 +55,8 @@ export interface Explanation {
   /** The request that it contradicts, and others that the proof needs. Negative indexes are ignored. */
   readonly against?: AnomalySource | undefined;
   readonly context?: readonly AnomalySource[];
+  /** The key that the steps show of a request with many. Default: the anomaly's. */
+  readonly key?: Key;
   /**
    * Set if the store itself went wrong at this revision, which also makes later responses differ from the model: those
    * about the anomaly's key and `keys`, or all of them.
@@ -66,10 +70,10 @@ export interface Explanation {
 
 export function findingOf(
   history: IndexedHistory,
-  { check, rule, source, key, deviation }: Anomaly,
+  { check, rule, source, key: wrongKey, deviation }: Anomaly,
   explanation: Explanation,
 ): Finding {
-  const { against = -1, context = [], reason } = explanation;
+  const { against = -1, context = [], reason, key = wrongKey } = explanation;
   const sources = [...new Set([source, against, ...context])].filter((one) => typeof one !== "number" || one >= 0);
   // The events of one response have the same time, and the one that is contradicted came first.
   const ordered = sources

@@ -14,6 +14,7 @@ import type { AnomalySource, Explanation } from "./anomaly.ts";
 import { checkCancellation } from "./cancellations.ts";
 import type { Compactions } from "./compactions.ts";
 import { type Replay, SHARED } from "./replay.ts";
+import { changeText, explainGap, type SkippedChange, type WatchGap } from "./watch-gaps.ts";
 import { isChangeCertain, isOrderCertain, provesEvent } from "./watch-proofs.ts";
 
 /**
@@ -193,7 +194,17 @@ class SessionCheck {
     const { events, notices, opened } = this.session;
     const last =
       events.length > 0 ? this.#replay.history.eventIndex(events.at(-1) as number) : (opened as WatcherRecord);
-    this.#miss("Reliable", notices.at(-1)?.record ?? last, missing, { class: "stalled watch" });
+    const { key, modRevision: revision, writer } = missing;
+    if (this.#replay.sharedKeys.has(key)) return;
+    const source = notices.at(-1)?.record ?? last;
+    const isProven = isChangeCertain(this.#replay, missing);
+    const explain = (): Explanation => ({
+      class: "stalled watch",
+      reason: `it never received ${changeText(missing)}`,
+      against: writer,
+      context: opened === null ? [] : [opened],
+    });
+    this.#replay.anomalies.add({ check: "watch", rule: "Reliable", source, key, revision, isProven, explain });
   }
 
   #event(row: number): void {
@@ -433,41 +444,72 @@ class SessionCheck {
   }
 
   #missed(): void {
-    const { history } = this.#replay;
-    const { opened, events } = this.session;
+    const { history, sharedKeys } = this.#replay;
+    const { opened, events, past, start } = this.session;
     // Going backwards, the event that passed over a missing change is the one that was seen last.
     let passedBy = -1;
-    const firstDelivered = this.#begin + this.#deliveredBy.findIndex((row) => row > 0);
+    const isAtStart = (past?.delivered ?? 0) < start;
+    const newGap = (): WatchGap => ({ from: isAtStart ? start : (past?.delivered as number), isAtStart, skipped: [] });
+    let gap = newGap();
+    // A report needs its whole gap. The reports keep their order, which decides the failure that a run is known by.
+    const reports: ((resumedAt: number) => void)[] = [];
     for (let at = this.#end - 1; at >= this.#begin; at--) {
       const row = (this.#deliveredBy[at - this.#begin] as number) - 1;
       const change = this.#expected[at] as KeyChange;
       if (row >= 0) passedBy = row;
+      if (row >= 0 && gap.skipped.length > 0) {
+        Object.assign(gap, { from: change.modRevision, isAtStart: false });
+        gap = newGap();
+      }
       if (row >= 0 || this.#altered.has(change.modRevision)) continue;
       const isOverwritten = change.key.lastChange(change.modRevision) !== change;
       if (isOverwritten && this.#mayBeCompactedAt(change.modRevision, passedBy)) continue;
       if (isOverwritten && passedBy >= 0 && history.events.revision.get(passedBy) === change.modRevision) {
-        this.#wrong(
-          "IsCreate",
-          passedBy,
-          change.key,
-          "the key existed, and its delete was not delivered",
-          change.writer,
-        );
+        const reason = "the key existed, and its delete was not delivered";
+        const put = passedBy;
+        reports.push(() => this.#wrong("IsCreate", put, change.key, reason, change.writer));
         continue;
       }
+      if (sharedKeys.has(change.key)) continue;
       const source =
         passedBy < 0 && (this.#progress?.revision ?? 0) >= change.modRevision
           ? (this.#progress as WatcherRecord)
           : history.eventIndex(passedBy < 0 ? (events.at(-1) as number) : passedBy);
-      const isAtStart =
-        opened !== null &&
-        this.session.past?.start == null &&
-        (this.#expected[firstDelivered]?.modRevision ?? 0) > change.modRevision &&
-        firstDelivered >= this.#begin;
-      // A notification that comes too early and an event that is skipped have different causes.
-      const shape = source === this.#progress ? "progress notification" : undefined;
-      this.#miss(isAtStart ? "Resumable" : "Reliable", source, change, { class: "missed event", shape });
+      const passedTo = passedBy < 0 ? this.session.last : history.events.revision.get(passedBy);
+      const own = { change, source, passedTo, isProven: isChangeCertain(this.#replay, change) };
+      const ownGap = gap;
+      gap.skipped.push(own);
+      if (own.isProven) gap.firstProven = own;
+      reports.push((resumedAt) =>
+        this.#reportSkipped(own, ownGap, change.modRevision < resumedAt ? "Resumable" : "Reliable"),
+      );
     }
+    const isResumed = opened !== null && past?.start == null && passedBy >= 0;
+    for (const report of reports) report(isResumed ? history.events.revision.get(passedBy) : 0);
+  }
+
+  #reportSkipped(own: SkippedChange, gap: WatchGap, rule: string): void {
+    const { history, anomalies } = this.#replay;
+    const { watcher, opened } = this.session;
+    const { change, source, isProven } = own;
+    const explain = (): Explanation => ({
+      class: "missed event",
+      // A notification that comes too early and an event that is skipped have different causes.
+      shape: typeof source === "number" ? undefined : "progress notification",
+      ...explainGap(history, gap, own),
+      context: opened === null ? [] : [opened],
+    });
+    const missed = { watch: `watcher ${watcher} ${opened?.atNs}`, opensGap: own === gap.firstProven };
+    anomalies.add({
+      check: "watch",
+      rule,
+      source,
+      key: change.key,
+      revision: change.modRevision,
+      isProven,
+      missed,
+      explain,
+    });
   }
 
   /**
@@ -480,17 +522,6 @@ class SessionCheck {
     );
     const eventNs = passedBy < 0 ? Number.POSITIVE_INFINITY : this.#replay.history.events.atNs.get(passedBy);
     return this.#compactions.mayHaveReached(revision, Math.min(eventNs, progress?.record.atNs ?? eventNs), revision);
-  }
-
-  #miss(rule: string, source: AnomalySource, change: KeyChange, kind: Pick<Explanation, "class" | "shape">): void {
-    const { sharedKeys, anomalies } = this.#replay;
-    const { key, modRevision: revision, version, writer } = change;
-    if (sharedKeys.has(key)) return;
-    const isProven = isChangeCertain(this.#replay, change);
-    const what = version === 0 ? `the delete of ${key.name} (revision ${revision})` : stateText(key.name, change);
-    const context = this.session.opened === null ? [] : [this.session.opened];
-    const explain = (): Explanation => ({ ...kind, reason: `it never received ${what}`, against: writer, context });
-    anomalies.add({ check: "watch", rule, source, key, revision, isProven, explain });
   }
 
   /** Reports an event that differs from the log's state of its key. `shown` is the pair that differs, if any. */

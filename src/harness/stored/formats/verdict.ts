@@ -54,6 +54,8 @@ const finding = z.object({
   field: z.literal("peerURLs").optional(),
   deviation: z.enum(DEVIATIONS).optional(),
   count: number.optional(),
+  gaps: number.optional(),
+  related: number.optional(),
   shownNs: number.nullish(),
   byMember: z.record(text, number).optional(),
   byFault: z.record(text, number).optional(),

@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 import { shellLine } from "../../../../base/shell-word.ts";
-import { faultBeforeExample } from "../../../checks/findings.ts";
+import { faultBeforeExample, gapsText, relatedText } from "../../../checks/findings.ts";
 import { type Divergence, namesOf, oddMembers } from "../../../model/divergence.ts";
 import type { RunEvent } from "../../../model/events.ts";
 import { failureName } from "../../../model/failure.ts";
@@ -181,14 +181,16 @@ function headingText({ number, title, check, finding, atNs }: Incident, withRule
 
 /** When, how often and where: "This is the first of 9, and came 1.3 s after partition-n3 healed. By member: n3 9." */
 function breakdown({ finding, crash, logged }: Incident, events: readonly RunEvent[]): Html | null {
-  const { count = 1, byMember = {}, atNs, shownNs } = finding;
+  const { count = 1, byMember = {}, atNs, shownNs, gaps } = finding;
   // Crashes have no `after`, and that of an earlier release may name a fault of another member.
   const subject = crash ?? logged;
   const preceding = subject
     ? precedingFault(events, subject.atNs, subject.member)
     : faultBeforeExample(finding, events);
   const after = preceding && precedingHtml(preceding);
-  if (count <= 1) return after && html`<p class="breakdown">It came ${after}.</p>`;
+  const related = relatedText(finding);
+  const more = related === null ? null : html` ${related}`;
+  if (count <= 1) return (after ?? more) && html`<p class="breakdown">${after && html`It came ${after}.`}${more}</p>`;
   const total = html`<b>${formatCount(count)}</b>`;
   const which =
     shownNs === undefined || atNs === null
@@ -199,7 +201,8 @@ function breakdown({ finding, crash, logged }: Incident, events: readonly RunEve
     .map(([member, times]) => `${clip(member, 60)} ${formatCount(times)}`);
   const shown = members.length > BREAKDOWN_MAX ? [...members.slice(0, BREAKDOWN_MAX), "…"] : members;
   const where = shown.length === 0 ? null : html` <span class="soft">By member:</span> ${shown.join(", ")}.`;
-  return html`<p class="breakdown">This is the ${which}.${where}</p>`;
+  const ofGaps = html`In all, there were <b>${gapsText(finding)}</b>.${after && html` This gap came ${after}.`}`;
+  return html`<p class="breakdown">${gaps === undefined ? html`This is the ${which}.` : ofGaps}${where}${more}</p>`;
 }
 
 function similarList(similar: readonly Finding[]): Html | null {
