@@ -24,6 +24,8 @@ const SNAPSHOT_WAIT_MS = 3000;
 const LATE_TRIGGERS: readonly unknown[] = [SNAPSHOT, ...MEMBERSHIP_TRIGGERS];
 /** The longest duration of a fault that is triggered after the load. Its cause may be waiting for the same member. */
 const LATE_DURATION_MS = 3000;
+/** How long before a scheduled fault it is announced: long enough for a member to serve its /metrics. */
+const NOTICE_MS = 150;
 
 interface PhaseSignals {
   /** Aborts when the run is interrupted. */
@@ -130,7 +132,7 @@ export class FaultController {
         record({ atNs: nowNs(), kind: "note", text });
         continue;
       }
-      await sleep(waitMs, ended);
+      await this.#waitUntilDue(planned, waitMs, ended);
       if (ended.aborted) break;
       results.push(await this.#runOne({ ...planned, atMs: 0, repetition }, signals));
     }
@@ -142,7 +144,7 @@ export class FaultController {
     const lastChance = this.#lateTriggers.includes(after) ? triggersOver : over;
     const missed = after === undefined ? signal : AbortSignal.any([signal, lastChance]);
     const triggerMember = after === undefined ? undefined : await this.#triggers.next(after, missed);
-    await sleep(atMs, missed);
+    await this.#waitUntilDue(planned, atMs, missed);
     if (missed.aborted) return this.#missed(name, after, signal);
     // A trigger can fire at any time, so a triggered fault ends with the load, or is short if that has ended.
     const isLate = after !== undefined && over.aborted;
@@ -162,6 +164,16 @@ export class FaultController {
     if (planned.until === LEASE_EXPIRED)
       await this.#options.apps?.awaitStepDown(planned.fault["app"] as string, signal);
     return result;
+  }
+
+  /** Announces the fault shortly before the end of the wait, unless the wait is shorter than that. */
+  async #waitUntilDue({ fault }: PlannedFault, waitMs: number, signal: AbortSignal): Promise<void> {
+    const { kinds, onset } = this.#options;
+    const kind = kinds.find(({ name }) => name === fault.kind);
+    const announce = (): void => onset?.faultIsNear(kind?.pauses === true || kind?.ranges?.takesDown === true);
+    const timer = waitMs > NOTICE_MS ? setTimeout(announce, waitMs - NOTICE_MS) : undefined;
+    await sleep(waitMs, signal);
+    clearTimeout(timer);
   }
 
   /** Resolves when the trigger fires. Rejects if it has not within `timeoutMs`, or when the signal aborts. */

@@ -15,6 +15,14 @@ import { consequenceOn } from "./promised.ts";
 import { requireNoStuckMember } from "./stuck-members.ts";
 import { UndoList } from "./undo.ts";
 
+/** Learns of a fault while its members are still untouched. No fault waits for more than the call itself. */
+interface OnsetListener {
+  /** Called a moment before a fault is due, if its schedule tells that. */
+  faultIsNear(stopsProcesses: boolean): void;
+  /** Called before a fault's first step. `atNs` is the time of its event, which is recorded once it is in place. */
+  faultBegins(atNs: number): void;
+}
+
 export interface InjectionOptions
   extends Pick<FaultContext, "cluster" | "apps" | "topology" | "toxiproxy" | "putLarge"> {
   readonly proxy?: ProxyChoice | undefined;
@@ -40,6 +48,8 @@ export interface InjectionOptions
   readonly hasOtherFault?: (fault: string) => boolean;
   /** Whether a user or a program has asked for the fault now, possibly to repair a stuck member. */
   readonly isOnDemand?: boolean;
+  /** @internal */
+  readonly onset?: OnsetListener | undefined;
   readonly kinds: readonly FaultKind[];
   /** Adds a custom entry to the history. Absent if no history is recorded. */
   readonly recordCustom?: FaultContext["record"];
@@ -200,7 +210,7 @@ export class Injection {
         prng: namedPrng(seed, repetition === undefined ? name : `${name} ${repetition}`),
         undo: (step) => {
           // The fault starts with its first undoable step: nothing before that changed the cluster.
-          atNs ??= nowNs();
+          atNs ??= this.#announce();
           const { unservedWrites, loadEndNs, isLoadIdle } = this.#options;
           if (acknowledgedWrites !== undefined && !isLoadIdle?.())
             this.#impact ??= new ImpactMeter({ nowNs, acknowledgedWrites, unservedWrites, loadEndNs, isLoadIdle });
@@ -238,6 +248,7 @@ export class Injection {
       this.#verified = { cause, reason: `it could not be injected: ${reason}` };
       return;
     }
+    atNs ??= this.#announce();
     this.#recordInjection(kind, this.#effect, atNs);
     const { signal } = this.#ended;
     this.#sustained =
@@ -248,7 +259,14 @@ export class Injection {
     void this.#verify(this.#effect);
   }
 
-  #recordInjection(kind: FaultKind, effect: ActiveFault, beganNs: number | null): void {
+  /** Returns the time at which the fault begins, which is now. */
+  #announce(): number {
+    const atNs = this.#options.nowNs();
+    this.#options.onset?.faultBegins(atNs);
+    return atNs;
+  }
+
+  #recordInjection(kind: FaultKind, effect: ActiveFault, atNs: number): void {
     const { nowNs, record } = this.#options;
     const { members, description, powerLoss = "never" } = effect;
     const consequence = this.#consequenceOf(effect);
@@ -258,7 +276,7 @@ export class Injection {
       ...(kind.pauses && { pauses: kind.pauses }),
       ...(consequence && { consequence, placedNs: nowNs() }),
     };
-    record({ atNs: beganNs ?? nowNs(), kind: "fault-injected", fault: this.#fault, members, description, ...effects });
+    record({ atNs, kind: "fault-injected", fault: this.#fault, members, description, ...effects });
   }
 
   #consequenceOf({ consequence, members }: ActiveFault): Consequence | undefined {

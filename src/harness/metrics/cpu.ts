@@ -13,6 +13,11 @@ export interface CpuReading {
   readonly atNs: number;
   /** CPU seconds of each member's process; null if the member did not report them. */
   readonly members: Readonly<Record<string, number | null>>;
+  /**
+   * What the OS reported at the very instant, in ticks of 10 ms. It stands in for `members` where a fault has kept a
+   * member from responding. It includes the member's child processes, so the two are never subtracted from each other.
+   */
+  readonly processes?: Readonly<Record<string, { readonly process: string; readonly cpuSeconds: number }>>;
   /** The resident set of each member that reported one. */
   readonly residentBytes?: readonly number[];
   /** Resident sets by member. The split of the memory metric comes from these, so that the two agree. */
@@ -41,11 +46,23 @@ export function cpuIn(spans: readonly Span[], readings: readonly CpuReading[]): 
     const start = byTime.get(startNs);
     const end = byTime.get(endNs);
     if (start === undefined || end === undefined) return null;
-    const server = start.starts === end.starts ? membersCpuMicros(start.members, end.members) : null;
+    const server = start.starts === end.starts ? cpuMicrosBetween(start, end) : null;
     serverMicros = serverMicros === null || server === null ? null : serverMicros + server;
     clientMicros += end.clientMicros - start.clientMicros;
   }
   return spans.length === 0 ? null : { serverMicros, clientMicros };
+}
+
+function cpuMicrosBetween(start: CpuReading, end: CpuReading): number | null {
+  const before = { ...start.members };
+  const after = { ...end.members };
+  for (const [member, first] of Object.entries(start.processes ?? {})) {
+    const last = end.processes?.[member];
+    if (last?.process !== first.process || (before[member] !== null && after[member] !== null)) continue;
+    before[member] = first.cpuSeconds;
+    after[member] = last.cpuSeconds;
+  }
+  return membersCpuMicros(before, after);
 }
 
 /** The largest resident set in the spans, their ends included; null when no member reported one. */

@@ -28,7 +28,7 @@ interface Controlled extends FakeCluster {
   readonly toxics: () => Promise<boolean>;
 }
 
-async function control(t: TestContext): Promise<Controlled> {
+async function control(t: TestContext, more: object = {}): Promise<Controlled> {
   const fake = await fakeCluster(t);
   const events: RunEvent[] = [];
   const nowNs = (): number => Math.round(performance.now() * 1e6);
@@ -40,6 +40,7 @@ async function control(t: TestContext): Promise<Controlled> {
     putLarge: () => false,
     acknowledgedWrites: () => 0,
     record: (event) => events.push(event),
+    ...more,
   });
   const toxics = async (): Promise<boolean> =>
     (await fetch(`${fake.toxiproxy.url}/proxies`).then((answer) => answer.text())).includes('"timeout"');
@@ -55,6 +56,21 @@ const partition = (atMs: number, durationMs: number, name = "partition-leader"):
   durationMs,
 });
 const kinds = (events: readonly RunEvent[]): readonly string[] => events.map((event) => event.kind);
+
+test("a fault is announced when it is near, and before its first step, also on demand", { timeout }, async (t) => {
+  const calls: unknown[] = [];
+  const onset = {
+    faultIsNear: () => calls.push("near"),
+    faultBegins: (atNs: number) => calls.push([atNs, events.length]),
+  };
+  const { run, events, controller } = await control(t, { onset });
+  const { signal } = new AbortController();
+  await run([partition(200, 10)], signal);
+  const earlier = events.length;
+  await (await controller.begin(partition(0, 10), signal)).end(AbortSignal.abort());
+  const [first, second] = events.filter(({ kind }) => kind === "fault-injected").map(({ atNs }) => atNs);
+  assert.deepEqual(calls, ["near", [first, 0], [second, earlier]]);
+});
 
 test("a fault is injected on schedule, verified, and healed after its duration", { timeout }, async (t) => {
   const { run, events, toxics } = await control(t);

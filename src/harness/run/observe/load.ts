@@ -2,6 +2,7 @@
 
 import { assert } from "../../../base/assert.ts";
 import type { Prng } from "../../../base/prng.ts";
+import { sum } from "../../../base/sum.ts";
 import { parseEndpoint } from "../../../client/endpoints.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import type { TlsOptions } from "../../../env/node/streams-tls.ts";
@@ -164,10 +165,11 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
   const restores = new RestoreRecorder({ driver: () => driver as LoadDriver, apps: () => observer, context, record });
   const controller = controllerOf(context, {
     ...adminOptionsOf(context, () => driver),
+    ...writeProgressOf(() => driver),
     nowNs,
     record,
+    onset: meter,
     restoreListener: restores,
-    ...writeProgressOf(() => driver),
     isLoadIdle: () => live.isIdle(plan.phases, nowNs()),
     recordCustom: (...entry) => driver?.recordCustom(...entry),
     putLarge: (members) => driver?.putLarge(members) ?? false,
@@ -207,10 +209,9 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
     await driver.finish();
     await context.precautions?.finish();
     const ofApps = await afterLoad(context, driver, observer, runs);
-    const unsent = runs.reduce((sum, run) => sum + run.unsent, 0);
     const hostReadings = await host.finish(driver.workerStalls);
-    const saturated = saturatedPhases(plan.phases, runs);
-    return { driver, ...(await readOut(context, meter)), ...hostReadings, ...ofApps, unsent, realTimeNs, saturated };
+    const ofRuns = { unsent: sum(runs.map(({ unsent }) => unsent)), saturated: saturatedPhases(plan.phases, runs) };
+    return { driver, ...(await readOut(context, meter)), ...hostReadings, ...ofApps, ...ofRuns, realTimeNs };
   } finally {
     clearInterval(display);
     watchingEnd.abort();

@@ -6,13 +6,13 @@ import type { Scrape } from "../../cluster/scrape.ts";
 import type { ProcessUsage } from "../../host/pid.ts";
 import type { CpuReading } from "../../metrics/cpu.ts";
 import { isSliceEvent, type RunEvent } from "../../model/events.ts";
-import type { SampleSpan, ServerSamples } from "../../model/server.ts";
+import type { ServerSamples } from "../../model/server.ts";
 import { SAMPLE_MIN_NS, ServerTrack } from "./server-track.ts";
 
+/** An injection is a boundary too, but `faultBegins` reads it. */
 const BOUNDARY_EVENTS: readonly RunEvent["kind"][] = [
   "phase-started",
   "phase-ended",
-  "fault-injected",
   "fault-healed",
   "relist-started",
   "relist-ended",
@@ -28,6 +28,8 @@ const PERIODIC_TIMEOUT_MS = 10_000;
 const STALLED_NS = 1e9;
 /** A reading that is at most this much later than its boundary counts as taken at the boundary. */
 const LATE_MAX_NS = 100e6;
+/** A member's CPU time is extrapolated from its latest scrape for at most this long. */
+const EXTRAPOLATED_MAX_NS = 1.25 * SCRAPE_EVERY_MS * 1e6;
 
 interface ServerMeterOptions {
   readonly cluster: Pick<Cluster, "members" | "scrape" | "processUsage" | "onStart">;
@@ -49,10 +51,24 @@ interface Watched {
   scrapesInFlight: number;
   /** When the last recorded scrape ended, in success or failure. */
   scrapedNs: number;
+  /** The CPU time at `scrapedNs`. Null if that scrape lacked it, or a fault has begun since. */
+  scrapedCpuSeconds: number | null;
+  /** Whether any scrape had the CPU time. */
+  exportsCpu: boolean;
   /** When the OS last reported on the member's process. Null if it did not at the last attempt. */
   usageNs: number | null;
   /** Whether a reading has told one process of the member from another. */
   isIdentified: boolean;
+}
+
+/** The boundaries whose readings are taken in a way of their own. */
+type Occasion = "fault" | "slice";
+
+interface MemberReading {
+  readonly name: string;
+  readonly cpuSeconds: number | null;
+  readonly fromOs?: Pick<ProcessUsage, "process" | "cpuSeconds">;
+  readonly residentBytes: number | undefined;
 }
 
 /** Samples from construction until `stop`: periodically, at each boundary of an interval, and after elections. */
@@ -71,6 +87,7 @@ export class ServerMeter {
   #scrapeTimer: Timer | null = null;
   #isStopped = false;
   #starts = 0;
+  #faultsBegun = 0;
 
   constructor(options: ServerMeterOptions) {
     this.#options = options;
@@ -86,14 +103,32 @@ export class ServerMeter {
     this.#scheduleScrape(0);
   }
 
+  /**
+   * Scrapes, a moment before a scheduled fault, the members of which that fault may prevent a reading: all if it ends
+   * or freezes processes, and otherwise those on which the OS does not report. A scrape costs its member CPU time.
+   */
+  faultIsNear(stopsProcesses: boolean): void {
+    if (this.#isStopped) return;
+    for (const { name } of this.#options.cluster.members)
+      if (stopsProcesses || this.#watch(name).usageNs === null) this.#scrapeIfIdle(name);
+  }
+
+  /** Reads the members before the fault's first step. Its event comes later, when they may be gone. */
+  faultBegins(atNs: number): void {
+    if (this.#isStopped) return;
+    this.#addBoundary(this.#readAll(atNs, "fault"));
+    this.#faultsBegun++;
+    for (const watched of this.#watched.values()) watched.scrapedCpuSeconds = null;
+  }
+
   happened(event: RunEvent): void {
     const { kind, atNs } = event;
     if (this.#isStopped) return;
     if (kind === "leader") for (const { name } of this.#options.cluster.members) this.#scrapeIfIdle(name);
     if (BOUNDARY_EVENTS.includes(kind)) this.#addBoundary(this.#readAll(atNs));
     // A slice begins as the one before it ends, so they share a reading.
-    if (kind === "slice-ended") this.#betweenSlices = this.#readAll(atNs, true);
-    else if (kind === "slice-started") this.#betweenSlices ??= this.#readAll(atNs, true);
+    if (kind === "slice-ended") this.#betweenSlices = this.#readAll(atNs, "slice");
+    else if (kind === "slice-started") this.#betweenSlices ??= this.#readAll(atNs, "slice");
     else if (kind === "phase-ended") this.#betweenSlices = null;
     if (isSliceEvent(event) && this.#betweenSlices !== null)
       this.#addBoundary(this.#betweenSlices.then((reading) => ({ ...reading, atNs })));
@@ -149,25 +184,18 @@ export class ServerMeter {
     });
   }
 
-  async #readAll(atNs: number, isSlice = false): Promise<CpuReading> {
+  async #readAll(atNs: number, occasion?: Occasion): Promise<CpuReading> {
     const { user, system } = process.cpuUsage();
     const known = { atNs, starts: this.#starts, clientMicros: user + system };
-    const late = { startNs: atNs, endNs: this.#options.nowNs() };
-    const read = async (name: string) => {
-      const usage = this.#readUsage(name);
-      // A scrape for every slice would be a load of its own. The errors of the OS's ticks average out over the slices.
-      if (isSlice && usage !== null) return { name, cpuSeconds: usage.cpuSeconds, residentBytes: usage.residentBytes };
-      const scrape = await this.#scrape(name, BOUNDARY_TIMEOUT_MS);
-      // CPU per request is taken from the scrape, because etcd-ts reports microseconds and the OS only ticks of 10 ms.
-      const total = scrape?.cpuSeconds ?? null;
-      const since = this.#cpuSecondsWhileLate(name, late);
-      const cpuSeconds = total === null || since === null ? null : total - since;
-      return { name, cpuSeconds, residentBytes: (usage ?? scrape)?.residentBytes };
-    };
-    const members = await Promise.all(this.#options.cluster.members.map(({ name }) => read(name)));
+    const members = await Promise.all(
+      this.#options.cluster.members.map(({ name }) => this.#read(name, atNs, occasion)),
+    );
     return {
       ...known,
       members: Object.fromEntries(members.map(({ name, cpuSeconds }) => [name, cpuSeconds])),
+      processes: Object.fromEntries(
+        members.flatMap(({ name, fromOs }) => (fromOs === undefined ? [] : [[name, fromOs]])),
+      ),
       residentBytes: members.flatMap(({ residentBytes }) => residentBytes ?? []),
       residentOf: Object.fromEntries(
         members.flatMap(({ name, residentBytes }) => (residentBytes === undefined ? [] : [[name, residentBytes]])),
@@ -175,20 +203,42 @@ export class ServerMeter {
     };
   }
 
-  /**
-   * The CPU time that a member used between a boundary and its reading; null if the samples have a gap there. A fault
-   * is reported once it is fully injected, which can be seconds after it began.
-   */
-  #cpuSecondsWhileLate(member: string, late: SampleSpan): number | null {
-    let [uncoveredNs, cpuSeconds] = [late.endNs - late.startNs, 0];
-    if (uncoveredNs <= LATE_MAX_NS) return 0;
-    for (const sample of this.#watch(member).track.samples.process) {
-      const sharedNs = Math.min(sample.endNs, late.endNs) - Math.max(sample.startNs, late.startNs);
-      if (sharedNs <= 0) continue;
-      uncoveredNs -= sharedNs;
-      cpuSeconds += (sample.cpuSeconds * sharedNs) / (sample.endNs - sample.startNs);
+  /** The OS is read before this method returns its promise. */
+  async #read(name: string, atNs: number, occasion?: Occasion): Promise<MemberReading> {
+    const { clock, nowNs } = this.#options;
+    const usage = this.#readUsage(name);
+    // A scrape for every slice would be a load of its own. The errors of the OS's ticks average out over the slices.
+    if (occasion === "slice" && usage !== null)
+      return { name, cpuSeconds: usage.cpuSeconds, residentBytes: usage.residentBytes };
+    const extrapolated = usage === null ? this.#extrapolatedCpuSeconds(name, atNs) : null;
+    const faultsBegun = this.#faultsBegun;
+    // The fault's first step must not wait while requests are written.
+    if (occasion === "fault") await new Promise<void>((resolve) => clock.after(0, resolve));
+    // CPU per request is taken from the scrape, because etcd-ts reports microseconds and the OS only ticks of 10 ms.
+    const scrape = await this.#scrape(name, BOUNDARY_TIMEOUT_MS);
+    const isDisturbed = this.#faultsBegun > faultsBegun;
+    // A response that a fault has held up includes what the member did after it, or comes from its next process.
+    const timely = isDisturbed && nowNs() - atNs > LATE_MAX_NS ? null : scrape;
+    if (usage === null) {
+      const cpuSeconds = timely?.cpuSeconds ?? (isDisturbed ? extrapolated : null) ?? scrape?.cpuSeconds ?? null;
+      return { name, cpuSeconds, residentBytes: timely?.residentBytes };
     }
-    return uncoveredNs <= LATE_MAX_NS ? cpuSeconds : null;
+    const { process, cpuSeconds, residentBytes } = usage;
+    const fromOs = this.#watch(name).exportsCpu && { fromOs: { process, cpuSeconds } };
+    return { name, cpuSeconds: timely?.cpuSeconds ?? null, ...fromOs, residentBytes };
+  }
+
+  /**
+   * A member's CPU time at `atNs`, if it has gone on at its latest rate since its latest scrape. That is all that is
+   * known of a member which a fault has ended, unless the OS reports on it. Null if that scrape failed or is too old.
+   */
+  #extrapolatedCpuSeconds(member: string, atNs: number): number | null {
+    const { track, scrapedNs, scrapedCpuSeconds } = this.#watch(member);
+    const latest = track.samples.process.at(-1);
+    const sinceNs = atNs - scrapedNs;
+    if (scrapedCpuSeconds === null || latest === undefined || latest.endNs < scrapedNs) return null;
+    if (sinceNs > EXTRAPOLATED_MAX_NS) return null;
+    return scrapedCpuSeconds + (latest.cpuSeconds * sinceNs) / (latest.endNs - latest.startNs);
   }
 
   #scheduleUsage(): void {
@@ -236,12 +286,15 @@ export class ServerMeter {
     const { cluster, nowNs } = this.#options;
     const watched = this.#watch(member);
     const startNs = nowNs();
+    const faultsBegun = this.#faultsBegun;
     watched.scrapesInFlight++;
     const scrape = await cluster.scrape(member, timeoutMs, this.#abandon.signal);
     watched.scrapesInFlight--;
     // Overlapping scrapes may have been served in either order, so only the first to end is recorded.
     if (this.#abandon.signal.aborted || watched.scrapedNs > startNs) return scrape;
     watched.scrapedNs = nowNs();
+    watched.scrapedCpuSeconds = faultsBegun === this.#faultsBegun ? (scrape?.cpuSeconds ?? null) : null;
+    watched.exportsCpu ||= scrape?.cpuSeconds !== undefined;
     // Without the OS, as in an external cluster, the process samples come from what the member reports of itself.
     const hasOs = watched.usageNs !== null || cluster.processUsage(member) !== null;
     if (scrape === null || nowNs() - startNs > STALLED_NS) {
@@ -267,6 +320,8 @@ export class ServerMeter {
         track: new ServerTrack(member),
         scrapesInFlight: 0,
         scrapedNs: -Infinity,
+        scrapedCpuSeconds: null,
+        exportsCpu: false,
         usageNs: null,
         isIdentified: false,
       };

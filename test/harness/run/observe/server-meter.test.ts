@@ -85,9 +85,10 @@ class World {
 
   async runTo(seconds: number): Promise<void> {
     for (;;) {
+      this.clock.advance(0);
       for (const member of this.fakes.values())
         if (member.state === "up") for (const respond of member.waiting.splice(0)) respond();
-      for (let i = 0; i < 5; i++) await null;
+      for (let i = 0; i < 10; i++) await null;
       if (this.clock.nowMs >= seconds * 1000) return;
       for (const member of this.fakes.values()) if (member.state === "up") member.ranMs += 100;
       this.clock.advance(100);
@@ -194,25 +195,80 @@ test("an interval's CPU time is exact, and its peak memory equals that of the sa
   assert.equal(serverUsageIn(server, spans)[0]?.peakResidentBytes, 3e8);
 });
 
-test("a fault that is reported late splits the CPU time where it began, unless the samples have a gap", async () => {
-  const cpuAround = async (isRestarted: boolean): Promise<unknown> => {
-    const world = new World(false);
-    world.boundary("phase-started");
-    await world.runTo(4.5);
-    if (isRestarted) world.start("n1");
-    await world.runTo(6.5);
-    world.meter.happened({ kind: "fault-injected", atNs: 2.5e9, fault: "slow", members: [], description: "" });
-    await world.runTo(8);
-    world.boundary("phase-ended");
-    const { cpu } = await world.meter.stop();
-    const spans = [
-      { startNs: 0, endNs: 2.5e9 },
-      { startNs: 2.5e9, endNs: 8e9 },
-    ];
-    return spans.map((span) => cpuIn([span], cpu)?.serverMicros);
+test("a fault that is reported late splits the CPU time where it began", async () => {
+  assert.deepEqual((await usedBeforeFault(new World(false), () => {}, 2)).seconds, [2.75, 1.75]);
+});
+
+/** The CPU time from 0 to a fault at 5.5 s, whose first step is `hit`. Its event comes `lateSeconds` after that. */
+async function usedBeforeFault(world: World, hit: () => void, lateSeconds = 0, meanwhile = () => {}) {
+  world.boundary("phase-started");
+  await world.runTo(5.5);
+  const scrapes = world.n1.scrapes;
+  world.meter.faultBegins(5.5e9);
+  for (let i = 0; i < 20; i++) await null;
+  assert.equal(world.n1.scrapes, scrapes, "no request is sent ahead of the fault's first step");
+  hit();
+  await world.runTo(5.5 + lateSeconds);
+  world.meter.happened({ kind: "fault-injected", atNs: 5.5e9, fault: "f", members: [], description: "" });
+  meanwhile();
+  await world.runTo(9);
+  world.boundary("phase-ended");
+  await world.runTo(12);
+  const { cpu } = await world.meter.stop();
+  const [before, after] = [
+    { startNs: 0, endNs: 5.5e9 },
+    { startNs: 5.5e9, endNs: 9e9 },
+  ];
+  const seconds = [before, after].map((span) => cpuIn([span], cpu)?.serverMicros);
+  return {
+    seconds: seconds.map((micros) => micros && Math.round(micros / 1e4) / 100),
+    memory: memoryIn([before], cpu),
   };
-  assert.deepEqual(await cpuAround(false), [1.25e6, 2.75e6]);
-  assert.deepEqual(await cpuAround(true), [null, null]);
+}
+
+test("the CPU time before a fault is known although the fault ends or freezes the member, also without the OS", async () => {
+  for (const isExternal of [false, true])
+    for (const state of ["down", "paused"] as const) {
+      const world = new World(isExternal);
+      const { seconds } = await usedBeforeFault(world, () => (world.n1.state = state));
+      assert.deepEqual(seconds, [2.75, state === "paused" && !isExternal ? 0 : null], `${state} ${isExternal}`);
+    }
+});
+
+test("a member's next process, or its response after a short pause, does not count before the fault", async () => {
+  for (const isExternal of [false, true]) {
+    const world = new World(isExternal);
+    const resume = (): void => void Object.assign(world.n1, { state: "up", ranMs: 60_000, residentBytes: 9e8 });
+    const { seconds } = await usedBeforeFault(world, () => (world.n1.state = "paused"), 1, resume);
+    assert.equal(seconds[0], 2.75);
+  }
+  const world = new World(false);
+  const restart = (): void => {
+    world.start("n1");
+    world.n1.residentBytes = 9e8;
+  };
+  const { seconds, memory } = await usedBeforeFault(world, () => (world.n1.state = "down"), 1, restart);
+  assert.deepEqual([seconds, memory?.peakBytes], [[2.75, null], 1e8]);
+});
+
+test("the end of a phase is read although a fault at the start of the next one overtakes its scrape", async () => {
+  for (const isExternal of [false, true]) {
+    const world = new World(isExternal);
+    world.boundary("phase-started");
+    await world.runTo(5);
+    world.n1.state = "paused";
+    world.boundary("phase-ended");
+    world.meter.faultBegins(5e9 + 1);
+    await world.runTo(8);
+    assert.equal(cpuIn([{ startNs: 0, endNs: 5e9 }], (await world.meter.stop()).cpu)?.serverMicros, 2.5e6);
+  }
+});
+
+test("a scrape just before a scheduled fault has what the member did since the periodic one", async () => {
+  const world = new World(true);
+  world.clock.after(5000, () => (world.n1.ranMs += 4000));
+  world.clock.after(5500, () => world.meter.faultIsNear(false));
+  assert.equal((await usedBeforeFault(world, () => (world.n1.state = "down"))).seconds[0], 4.75);
 });
 
 test("ten hours with a restart every minute fit the limit, and keep their totals, peaks and long gaps", () => {
