@@ -17,6 +17,8 @@ export class HealthyTime implements Division {
   readonly intervals: readonly Interval[];
   readonly groups: readonly number[];
   readonly loaded: readonly Interval[];
+  /** Empty, because `loaded` already leaves out the part of a gap that lies in a fault. */
+  readonly injectionsNs: readonly number[] = [];
   readonly #disrupted: SpanSet;
 
   /** `open` are the measured open-loop phases, sorted by time. `disrupted` is all time in faults and their recovery. */

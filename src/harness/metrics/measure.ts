@@ -125,4 +125,6 @@ export interface Measure {
   readonly revision?: number;
   /** Whether the revision changed the values of this plan, in an interval of `phase`. Default: it did. */
   readonly isRevisedFor?: (plan: Plan, phase: Phase | undefined) => boolean;
+  /** Replaces `revision` in an interval that a fault may follow, if a correction has changed only such values. */
+  readonly revisionBeforeFault?: number;
 }

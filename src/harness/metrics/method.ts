@@ -61,8 +61,16 @@ function revisionOf(metric: string, run: MeasuredRun): number | undefined {
   if (isOpenLoopLatency(metric, run)) return run.samples.environment.latencyRevision;
   // With one heal, the worst recovery is that from the last, and no other fault can hold a member back.
   if (countsFromHeals(metric) && !healsSeveralTimes(run.plan)) return undefined;
-  const { revision, isRevisedFor } = measureOf(metric) ?? {};
+  const { revision, isRevisedFor, revisionBeforeFault } = measureOf(metric) ?? {};
+  if (revisionBeforeFault !== undefined && mayPrecedeFault(metric, run)) return revisionBeforeFault;
   return isRevisedFor?.(run.plan, phaseOf(metric, run)) === false ? undefined : revision;
+}
+
+/** Among several faults, the order of the intervals can differ from run to run, and a series must not depend on it. */
+function mayPrecedeFault(metric: string, { plan, samples: { stretches = [] } }: MeasuredRun): boolean {
+  const index = stretches.findIndex(({ name }) => name === splitMetricName(metric)?.where);
+  if (index < 0 || plan.faults.length === 0) return false;
+  return healsSeveralTimes(plan) || stretches.slice(0, index + 1).every(({ faults }) => faults.length === 0);
 }
 
 function countsFromHeals(metric: string): boolean {

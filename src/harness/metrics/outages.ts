@@ -9,7 +9,8 @@ import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../model/ope
 import type { Phase } from "../model/plan.ts";
 import type { Outage, OutageSubject, RequestOutages } from "../model/samples.ts";
 import { HEALING_NS } from "../model/sides.ts";
-import { isWithin, lengthOf, type Span } from "./intervals.ts";
+import { type Gap, GapCuts, gapBefore, nextInjectionNs } from "./gap-cuts.ts";
+import { type Interval, isWithin, lengthOf, type Span } from "./intervals.ts";
 import type { Division, LoadedTime } from "./periods.ts";
 import { SpanIndex } from "./span-index.ts";
 import { SpanSet } from "./span-set.ts";
@@ -30,11 +31,6 @@ const UNENDED_FAILURES_MIN = 2;
 const UNENDED_MIN_NS = 250e6;
 /** More than enough waits to add up to a long one. */
 const WAITS_KEPT = 16;
-
-/** The time between two successes. It is idle, and no outage, if no request failed, was dropped or waited long. */
-interface Gap extends Span {
-  readonly isIdle: boolean;
-}
 
 /** The longest outage and the longest idle gap of a subject in some intervals. */
 export interface LongestGaps {
@@ -152,16 +148,18 @@ export class Acknowledgements {
   }
 
   /**
-   * The longest settled gaps of each class that was sent, and of all requests, that overlap one of the spans. Those
-   * must cover whole groups of intervals. `untilHeal` are the subjects whose outage only a heal ended.
+   * The longest settled gaps of each class that was sent, and of all requests, as far as they count in the intervals.
+   * Those must be whole groups. `untilHeal` are the subjects whose outage only a heal ended.
    */
   gapsIn(
-    spans: readonly Span[],
+    intervals: readonly Interval[],
+    division: Division,
     phases: readonly LoadedTime[],
     untilHeal: readonly OutageSubject[] = [],
   ): readonly LongestGaps[] {
+    const cuts = new GapCuts(intervals, division);
     return [...this.#byClass.keys(), "requests" as const].flatMap((subject) => {
-      const longest = this.#longestIn(subject, spans, phases);
+      const longest = this.#longestIn(subject, intervals, phases, cuts);
       if (longest === null) return [];
       const { outage, idleNs, isUnended } = longest;
       const outageNs = outage === null ? 0 : lengthOf([outage]);
@@ -169,7 +167,7 @@ export class Acknowledgements {
     });
   }
 
-  /** The subject's longest outage among those of `gapsIn`; null if it had none. */
+  /** The subject's longest outage that overlaps one of the spans, in its whole length; null if it had none. */
   outage(subject: Subject, spans: readonly Span[], phases: readonly LoadedTime[]): Outage | null {
     return this.#longestIn(subject, spans, phases)?.outage ?? null;
   }
@@ -179,6 +177,7 @@ export class Acknowledgements {
     subject: Subject,
     spans: readonly Span[],
     phases: readonly LoadedTime[],
+    cuts?: GapCuts,
   ): (Pick<LongestGaps, "idleNs" | "isUnended"> & { readonly outage: Outage | null }) | null {
     const { sending, counted, lost, gaps: settled } = this.#loadedGapsOf(subject, phases);
     const last = sending.spans.at(-1);
@@ -187,11 +186,13 @@ export class Acknowledgements {
     if (last === undefined || gaps === undefined || wanted.spans.length === 0) return null;
     let longest: Outage = { startNs: 0, endNs: 0 };
     let idleNs = 0;
-    for (const gap of settled.near(wanted.spans)) {
+    for (const whole of settled.near(wanted.spans)) {
+      if (!wanted.overlaps(whole)) continue;
+      const gap = cuts?.partOf(whole) ?? whole;
       // No request is sent while the next phase waits for a restore, but none could have succeeded.
       const isIdle = gap.isIdle && !lost.overlaps(gap);
       const longestNs = isIdle ? idleNs : longest.endNs - longest.startNs;
-      if (gap.endNs - gap.startNs <= longestNs || !wanted.overlaps(gap)) continue;
+      if (gap.endNs - gap.startNs <= longestNs) continue;
       const parts = counted.partsIn(gap);
       const lengthNs = lengthOf(parts);
       if (lengthNs <= longestNs) continue;
@@ -210,7 +211,7 @@ export class Acknowledgements {
       this.#classesOf(subject).flatMap(({ lastFailed }) => lastFailed),
       this.#members.size,
     );
-    const isUnended = unended !== null && wanted.overlaps(unended);
+    const isUnended = unended !== null && wanted.overlaps(unended) && (cuts?.sharesDoubt(unended) ?? true);
     return { outage: longest.endNs === 0 ? null : longest, idleNs, isUnended };
   }
 
@@ -218,13 +219,14 @@ export class Acknowledgements {
    * Like `gapsIn`, for requests that exist only during `times`. An outage ends with its time, so those of a fault that
    * repeats do not add up.
    */
-  gapsWithin(spans: readonly Span[], times: readonly LoadedTime[]): readonly LongestGaps[] {
+  gapsWithin(spans: readonly Span[], cuts: GapCuts, times: readonly LoadedTime[]): readonly LongestGaps[] {
     const wanted = new SpanSet(spans);
     return [...this.#byClass.keys(), "requests" as const].flatMap((subject) => {
       const { sending, gaps } = this.#loadedGapsOf(subject, times);
       const parts = [...gaps.near(wanted.spans)]
-        .flatMap((gap) => sending.partsIn(gap).map((part) => ({ ...part, isIdle: gap.isIdle })))
+        .flatMap((gap) => sending.partsIn(gap).map((part) => ({ ...gap, ...part })))
         .filter((part) => wanted.overlaps(part) && part.endNs > part.startNs)
+        .map((whole) => ({ ...cuts.partOf(whole), whole }))
         .sort((a, b) => lengthOf([b]) - lengthOf([a]));
       if (parts.length === 0) return [];
       const outage = parts.find(({ isIdle }) => !isIdle);
@@ -232,7 +234,7 @@ export class Acknowledgements {
         subject,
         outageNs: outage === undefined ? 0 : lengthOf([outage]),
         idleNs: lengthOf(parts.filter(({ isIdle }) => isIdle).slice(0, 1)),
-        isUntilHeal: outage !== undefined && lastsUntilHeal(outage, sending),
+        isUntilHeal: outage !== undefined && lastsUntilHeal(outage.whole, sending) && cuts.sharesDoubt(outage.whole),
         isUnended: false,
       };
     });
@@ -305,7 +307,7 @@ function lastsUntilHeal(outage: Span, faults: SpanSet): boolean {
 
 /**
  * The gaps between one subject's successes. Of those in the same groups of intervals, it keeps the longest outage and
- * the longest idle one.
+ * the longest idle one, both in all and before a fault.
  */
 class Gaps {
   readonly #longest = new Map<string, Gap>();
@@ -313,11 +315,11 @@ class Gaps {
   /** The last settled success, and the first known one after it. */
   #lastNs = -Infinity;
   #nextNs: number | undefined;
-  /** Whether a settled failure has ended since `#lastNs`. */
-  #hasFailedSince = false;
+  /** The first failure since `#lastNs`, as far as it is settled. */
+  #failureSince: readonly Span[] = [];
   /** The waits since then. On a side, the success that ends a wait may count on the other side. */
   #waitsSince: readonly Span[] = [];
-  #isLastIdle = true;
+  #last: Omit<Gap, keyof Span> = { isIdle: true };
 
   add(
     sortedInstants: Float64Array,
@@ -326,16 +328,23 @@ class Gaps {
     division: Division,
   ): void {
     // The latest intervals may have joined a group since the last call.
-    const earlier = [...this.#longest.values()].sort((a, b) => a.startNs - b.startNs);
+    const earlier = [...new Set(this.#longest.values())].sort((a, b) => a.startNs - b.startNs);
     this.#longest.clear();
     for (const gap of earlier) this.#keep(gap, division);
     const waiting = new SpanSet([...this.#waitsSince, ...waits]);
-    const failing = new SpanSet(failures);
+    const failing = new SpanSet([...this.#failureSince, ...failures]);
     const isIdleBetween = (startNs: number, endNs: number): boolean => {
-      if (this.#hasFailedSince || failing.touches(startNs, endNs)) return false;
+      if (failing.touches(startNs, endNs)) return false;
       if (endNs - startNs < LONG_WAIT_MIN_NS) return true;
       // Every request that waits in a gap and then succeeds does so until its end, so their union is the longest wait.
       return lengthOf(waiting.partsIn({ startNs, endNs })) < longWaitNs(endNs - startNs);
+    };
+    const gapOf = (span: Span, isIdle: boolean): Gap => {
+      if (isIdle) return { ...span, isIdle };
+      const [failure] = failing.partsIn(span);
+      const [wait] = waiting.partsIn(span);
+      const waitingSinceNs = Math.min(failure?.startNs ?? Infinity, wait?.startNs ?? Infinity);
+      return { ...span, isIdle, failedNs: failure?.endNs, waitingSinceNs };
     };
     const count = partitionPoint(sortedInstants, (instant) => instant <= untilNs);
     // Nearly every gap is shorter than an earlier one of its kind in its interval, which two comparisons show.
@@ -346,25 +355,25 @@ class Gaps {
       const isIdle = isIdleBetween(startNs, endNs);
       const kind = isIdle ? "idle" : "outage";
       this.#lastNs = Math.max(startNs, endNs);
-      this.#hasFailedSince = false;
       if (endNs <= intervalEndNs && endNs - startNs <= longestNs[kind]) continue;
-      const isComparable = this.#keep({ startNs, endNs, isIdle }, division);
+      const isComparable = this.#keep(gapOf({ startNs, endNs }, isIdle), division);
       if (isComparable && endNs <= intervalEndNs) longestNs[kind] = endNs - startNs;
       else longestNs.idle = longestNs.outage = 0;
       intervalEndNs = division.intervals[division.latestAt(endNs)]?.endNs ?? -Infinity;
     }
     this.#nextNs = sortedInstants[count];
-    this.#hasFailedSince ||= failures.some(({ endNs }) => endNs >= this.#lastNs && endNs <= untilNs);
+    this.#failureSince = failing.partsIn({ startNs: this.#lastNs, endNs: untilNs + 1 }).slice(0, 1);
     this.#waitsSince = waiting.partsIn({ startNs: this.#lastNs, endNs: untilNs }).slice(-WAITS_KEPT);
-    this.#isLastIdle = isIdleBetween(this.#lastNs, this.#nextNs ?? Infinity);
+    const last = { startNs: this.#lastNs, endNs: this.#nextNs ?? Infinity };
+    this.#last = gapOf(last, isIdleBetween(last.startNs, last.endNs));
   }
 
   /** The gaps of a load that ran from `fromNs` to `untilNs`, with those before its first and after its last success. */
   between(fromNs: number, untilNs: number): readonly Gap[] {
     const gaps = [
-      ...this.#longest.values(),
+      ...new Set(this.#longest.values()),
       ...this.#others,
-      { startNs: this.#lastNs, endNs: this.#nextNs ?? untilNs, isIdle: this.#isLastIdle },
+      { ...this.#last, startNs: this.#lastNs, endNs: this.#nextNs ?? untilNs },
     ];
     return gaps
       .map((gap) => (gap.startNs < fromNs ? { ...gap, startNs: fromNs } : gap))
@@ -372,17 +381,18 @@ class Gaps {
   }
 
   /** The outage that had not ended when the load did, at `endNs`; null if there was none. */
-  unendedAt(endNs: number, lastFailed: readonly Failure[], memberCount: number): Span | null {
+  unendedAt(endNs: number, lastFailed: readonly Failure[], memberCount: number): Gap | null {
     if (this.#nextNs !== undefined || endNs - this.#lastNs < UNENDED_MIN_NS) return null;
     const failedSince = lastFailed.filter(({ startNs }) => startNs >= this.#lastNs);
     const isOfMost = new Set(failedSince.map(({ member }) => member)).size > memberCount / 2;
     const neededAfterSuccess = isOfMost ? UNENDED_FAILURES_MIN : UNENDED_FAILURES;
     const needed = this.#lastNs === -Infinity ? 1 : neededAfterSuccess;
-    return failedSince.length >= needed ? { startNs: this.#lastNs, endNs } : null;
+    return failedSince.length >= needed ? { ...this.#last, startNs: this.#lastNs, endNs } : null;
   }
 
   /** Returns whether all of the gap counts, so that a shorter one in the same intervals can be dropped. */
-  #keep(gap: Gap, { intervals, groups }: Division): boolean {
+  #keep(gap: Gap, division: Division): boolean {
+    const { intervals, groups } = division;
     const from = partitionPoint(intervals, ({ endNs }) => endNs <= gap.startNs);
     const to = partitionPoint(intervals, ({ startNs }) => startNs < gap.endNs) - 1;
     const first = intervals[from];
@@ -400,9 +410,18 @@ class Gaps {
       this.#others.push(gap);
       return false;
     }
-    const key = `${groups[from]} ${groups[to]} ${gap.isIdle}`;
-    const rival = this.#longest.get(key);
-    if (rival === undefined || lengthOf([gap]) > lengthOf([rival])) this.#longest.set(key, gap);
+    this.#keepLonger(`${groups[from]} ${groups[to]}`, gap, (one) => one);
+    const faultNsOf = ({ startNs }: Gap): number => nextInjectionNs(division, startNs + 1);
+    if (faultNsOf(gap) < gap.endNs)
+      this.#keepLonger(`${groups[from]} before a fault`, gap, (one) => gapBefore(one, faultNsOf(one)));
     return true;
+  }
+
+  /** Keeps the gap unless one of the same `kind` has a part that is as long, and likewise idle or not. */
+  #keepLonger(kind: string, gap: Gap, partOf: (gap: Gap) => Gap): void {
+    const part = partOf(gap);
+    const key = `${kind} ${part.isIdle}`;
+    const rival = this.#longest.get(key);
+    if (rival === undefined || lengthOf([part]) > lengthOf([partOf(rival)])) this.#longest.set(key, gap);
   }
 }

@@ -15,7 +15,7 @@ export interface LoadedTime extends TimedPhase {
 }
 
 /** Disjoint intervals into which requests are counted. Unlike those of `Periods`, they may leave measured time out. */
-export type Division = Pick<Periods, "intervals" | "groups" | "loaded" | "latestAt" | "intervalOf">;
+export type Division = Pick<Periods, "intervals" | "groups" | "loaded" | "injectionsNs" | "latestAt" | "intervalOf">;
 
 /** The periods according to the events so far. Each list is sorted by time. */
 export class Periods {
@@ -31,6 +31,8 @@ export class Periods {
   /** From the first injection to the last heal within the open-loop phases. */
   readonly fault: Span | null;
   readonly windows: readonly Window[];
+  /** When faults began, in measured time or not. */
+  readonly injectionsNs: readonly number[];
   /** Every other period that is summarized consists of whole intervals. */
   readonly intervals: readonly Interval[];
   /**
@@ -51,6 +53,7 @@ export class Periods {
     this.charted = this.open.length > 0 ? this.open : this.closed;
     this.fault = faultSpan(events, Math.max(0, ...this.open.map(({ endNs }) => endNs)));
     this.windows = windowsAround(this.open, this.fault);
+    this.injectionsNs = events.flatMap(({ kind, atNs }) => (kind === "fault-injected" ? atNs : []));
     this.intervals = splitIntoIntervals(this.measured, events, members);
     this.groups = groupsOf(this.intervals, events);
   }

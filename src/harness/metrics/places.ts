@@ -69,7 +69,7 @@ export class Place extends IntervalTallies {
       name: this.name,
       members: this.members.toSorted(),
       ...summaries,
-      ...requestOutagesOf(this.acknowledged.gapsIn(open, loaded, untilHeal)),
+      ...requestOutagesOf(this.acknowledged.gapsIn(open, division, loaded, untilHeal)),
     };
   }
 
@@ -136,7 +136,7 @@ export class SidePlace extends IntervalTallies {
       name: this.name,
       members: [...new Set(own.flatMap(({ split }) => split?.[this.name] ?? []))].sort(),
       ...tally.summariesIn(this.name === "hit" ? own.map(oncePlaced) : own, percentiles, throttling),
-      ...this.#outages.summary(this.name, own, division),
+      ...this.#outages.summary(this.name, intervals, division),
       ...tally.watchSummaryIn(own, percentiles),
       ...(missingEvents > 0 && { missingEvents }),
     };

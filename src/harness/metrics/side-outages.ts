@@ -3,6 +3,7 @@ import { getOrAdd } from "../../base/get-or-add.ts";
 import type { Phase } from "../model/plan.ts";
 import type { RequestOutages } from "../model/samples.ts";
 import { type Side, sideOf } from "../model/sides.ts";
+import { GapCuts } from "./gap-cuts.ts";
 import { type Interval, isHitIn } from "./intervals.ts";
 import { Acknowledgements, type LongestGaps, requestOutagesOf } from "./outages.ts";
 import type { Division } from "./periods.ts";
@@ -31,23 +32,25 @@ export class SideOutages {
     for (const acknowledged of [this.#others, ...this.#byHitMember.values()]) acknowledged.settle(untilNs, division);
   }
 
-  /** The side's longest outages that overlap the intervals. */
+  /** The side's longest outages that overlap those of the intervals that have sides. */
   summary(side: Side, intervals: readonly Interval[], division: Division): RequestOutages {
-    return requestOutagesOf(side === "hit" ? this.#ofHit(intervals, division) : this.#ofOthers(intervals, division));
+    const own = intervals.filter(({ split }) => split !== undefined);
+    const cuts = new GapCuts(intervals, division);
+    return requestOutagesOf(side === "hit" ? this.#ofHit(own, cuts, division) : this.#ofOthers(own, cuts, division));
   }
 
-  #ofHit(intervals: readonly Interval[], division: Division): readonly LongestGaps[] {
+  #ofHit(intervals: readonly Interval[], cuts: GapCuts, division: Division): readonly LongestGaps[] {
     return [...this.#byHitMember].flatMap(([member, acknowledged]) => {
       const whileHit = this.#timeOf(acknowledged, division, (interval) => isHitIn(interval, member));
-      return acknowledged.gapsWithin(intervals, whileHit);
+      return acknowledged.gapsWithin(intervals, cuts, whileHit);
     });
   }
 
-  #ofOthers(intervals: readonly Interval[], division: Division): readonly LongestGaps[] {
+  #ofOthers(intervals: readonly Interval[], cuts: GapCuts, division: Division): readonly LongestGaps[] {
     // An interval in which all load went to the hit members is no outage of the others.
     const isLoaded = ({ phase, split }: Interval): boolean =>
       split !== undefined && [...(this.#loaded.get(phase) ?? [])].some((member) => sideOf(split, member) === "others");
-    return this.#others.gapsWithin(intervals, this.#timeOf(this.#others, division, isLoaded));
+    return this.#others.gapsWithin(intervals, cuts, this.#timeOf(this.#others, division, isLoaded));
   }
 
   #timeOf(owner: Acknowledgements, division: Division, isOwn: (interval: Interval) => boolean): readonly Interval[] {

@@ -356,7 +356,7 @@ class Summarizer {
       ...tally.watchSummaryIn(spans, percentiles),
       serverCpuMicrosPerOperation: perOperation(cpu?.serverMicros, tally),
       clientCpuMicrosPerOperation: perOperation(cpu?.clientMicros, tally),
-      ...requestOutagesOf(acknowledged.gapsIn(open, division.loaded, untilHeal)),
+      ...requestOutagesOf(acknowledged.gapsIn(open, division, division.loaded, untilHeal)),
       ...this.#warmUp.summary(spans),
       ...(tally.reads.count === 0 ? {} : { reads: tally.reads }),
       ...(dbBytes === undefined ? {} : { dbBytes }),

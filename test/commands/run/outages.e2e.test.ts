@@ -73,6 +73,23 @@ describe("outages and recoveries", { concurrency: true }, () => {
       assert.deepEqual([thresholds[0].verdict, reasonsOf(outcome)[0]], ["missed", "threshold"]);
   });
 
+  test("the outage and the members' resources before a kill are decided without it", async (t) => {
+    const { verdict, stdout } = await run(t, {
+      members: 1,
+      phases: [{ name: "steady", open: { ratePerSecond: 50, arrivals: "even" }, duration: "6s", mix: { put: 1 } }],
+      faults: [{ name: "down", kill: { member: "n1" }, at: "2s", duration: "3s" }],
+      thresholds: [
+        "put.steady.outage < 2900ms",
+        "put.down.outage > 2900ms",
+        "request.steady.cpu < 1s",
+        "member.steady.memory < 10GiB",
+        "member.steady.db-size < 10GiB",
+      ],
+    });
+    const unmet = verdict.thresholds.filter((result) => result.verdict !== "met");
+    assert.deepEqual(unmet, [], stdout);
+  });
+
   test("the gaps between rare puts are no outage", async (t) => {
     const { code, stdout, verdict, warnings, folder } = await run(t, {
       members: 1,

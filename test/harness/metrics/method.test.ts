@@ -22,7 +22,7 @@ function planWith(settings: object = {}): Plan {
 
 function runOf(proxy: string, settings: object = {}, latencyRevision = 2) {
   const plan = planWith(settings);
-  const stretches = plan.phases.map(({ name }) => ({ name, phase: name }));
+  const stretches = plan.phases.map(({ name }) => ({ name, phase: name, faults: [] }));
   const buildName = isExternal(plan.target) ? undefined : "etcd-ts";
   const environment = withPath({ proxy, latencyRevision, buildName, hasProxyContainer: hasProxyContainer(plan) });
   return { plan, samples: { stretches, environment } as unknown as Samples };
@@ -102,6 +102,25 @@ test("an outage starts a new series only in a plan with an idle step", () => {
     methodOf("put.run.outage", runOf(EMBEDDED, { phases: [{ ...STEADY, open }] })).revision;
   assert.equal(revisionWith({ ratePerSecond: 0, to: 100, steps: 2 }), 2);
   assert.equal(revisionWith({ ratePerSecond: 50, to: 100, steps: 2 }), undefined);
+});
+
+test("an outage starts a new series in an interval that a fault may follow", () => {
+  const [pause] = FAULTS.faults;
+  const stretches = [
+    { name: "steady", faults: [] },
+    { name: "cut", faults: ["cut"] },
+    { name: "after-cut", faults: [] },
+  ];
+  const revisionsWith = (...faults: object[]) => {
+    const { plan, samples } = runOf(EMBEDDED, { faults });
+    const run = { plan, samples: { ...samples, stretches } };
+    return ["steady", "cut", "after-cut", "healthy", "run"].map(
+      (where) => methodOf(`put.${where}.outage`, run).revision ?? 1,
+    );
+  };
+  assert.deepEqual(revisionsWith(), [1, 1, 1, 1, 1]);
+  assert.deepEqual(revisionsWith(pause), [3, 1, 1, 1, 1]);
+  assert.deepEqual(revisionsWith({ ...pause, every: "2s" }), [3, 3, 3, 1, 1]);
 });
 
 test("recovery and catch-up start a new series only in a plan with several heals", () => {

@@ -38,7 +38,7 @@ test("an outage includes the wait for a restore, but not for members to rejoin",
   for (const name of ["put", "delete"] as const) acknowledged.add(name, phases[1], true, 31e9);
   acknowledged.settle(32e9, periods);
   assert.deepEqual(acknowledged.outage("writes", periods.open, periods.loaded), { startNs: 6e9, endNs: 19e9 });
-  const { outagesNs, idleGapsNs } = requestOutagesOf(acknowledged.gapsIn(periods.open, periods.loaded));
+  const { outagesNs, idleGapsNs } = requestOutagesOf(acknowledged.gapsIn(periods.intervals, periods, periods.loaded));
   assert.deepEqual([outagesNs, idleGapsNs], [{ put: 13e9, delete: 0 }, { delete: 1e9 }]);
 });
 

@@ -178,7 +178,7 @@ test("each interval is one row, and each operation is in exactly one", () => {
   ]);
   assert.deepEqual(rows, [
     ["most of most (closed) 0+2", "get-serializable 10/10", 0],
-    ["steady of steady (open) 4+3", "put 30/30", 2100],
+    ["steady of steady (open) 4+3", "put 30/30", 0],
     ["f1 of steady (open) 7+2", "put 0/20", 2100],
     ["after-f1 of steady (open) 9+5", "put 50/50", 2100],
   ]);

@@ -55,7 +55,7 @@ test("segments give the metrics of the whole history, and charts with the same r
   assert.ok(samples.timeline.buckets.length <= 360);
 });
 
-test("the outage or the idle gap of a recurring interval is the longest gap that overlaps any occurrence", () => {
+test("the outage or the idle gap of a recurring interval is the longest gap of any occurrence, up to a fault", () => {
   const [{ operations }] = SOAK.segments(10, SOAK.durationNs);
   const endsNs = Array.from({ length: operations.length }, (_, row) => operations.record(row))
     .filter(({ member, outcome }) => member === "n3" && outcome.kind === "ok")
@@ -67,9 +67,12 @@ test("the outage or the idle gap of a recurring interval is the longest gap that
   assert.equal(stretches.length, 7);
   for (const { name, places } of stretches) {
     const own = intervals.filter((interval) => interval.name === name);
-    const overlapping = gaps.filter(({ fromNs, toNs }) =>
-      own.some(({ startNs, endNs }) => fromNs < endNs && toNs > startNs),
-    );
+    const overlapping = own.flatMap(({ startNs, endNs }) => {
+      const endsAtFault = SOAK.events.some(({ kind, atNs }) => kind === "fault-injected" && atNs === endNs);
+      return gaps
+        .filter(({ fromNs, toNs }) => fromNs < endNs && toNs > startNs)
+        .map(({ fromNs, toNs }) => ({ fromNs, toNs: endsAtFault ? Math.min(toNs, endNs) : toNs }));
+    });
     const longestNs = places[2].idleGapsNs?.requests ?? places[2].outageNs;
     assert.equal(longestNs, Math.max(...overlapping.map(({ fromNs, toNs }) => toNs - fromNs)), name);
   }

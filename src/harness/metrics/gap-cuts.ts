@@ -1,0 +1,79 @@
+/** Decides how much of a gap between two successes counts in intervals that a further fault follows. */
+import { partitionPoint } from "../../base/partition-point.ts";
+import { longWaitNs } from "../model/long-wait.ts";
+import type { Interval, Span } from "./intervals.ts";
+import type { Division } from "./periods.ts";
+
+/** The time between two successes. It is idle, and no outage, if no request failed, was dropped or waited long. */
+export interface Gap extends Span {
+  readonly isIdle: boolean;
+  /** When its first failure ended, and since when a request was waiting in it. Absent if there was none. */
+  readonly failedNs?: number | undefined;
+  readonly waitingSinceNs?: number | undefined;
+}
+
+/** The part of a gap before `endNs`. Until it fails, a request that is in flight then has only waited. */
+export function gapBefore(gap: Gap, endNs: number): Gap {
+  const { startNs, failedNs = Infinity, waitingSinceNs = Infinity } = gap;
+  const hasWaitedLong = endNs - Math.max(startNs, waitingSinceNs) >= longWaitNs(endNs - startNs);
+  return { ...gap, endNs, isIdle: gap.isIdle || (failedNs > endNs && !hasWaitedLong) };
+}
+
+/** The first injection at or after the instant; Infinity if there is none. */
+export function nextInjectionNs({ injectionsNs }: Division, fromNs: number): number {
+  return injectionsNs[partitionPoint(injectionsNs, (atNs) => atNs < fromNs)] ?? Infinity;
+}
+
+/** Intervals that are summarized together. */
+export class GapCuts {
+  readonly #intervals: readonly Interval[];
+  readonly #division: Division;
+
+  /** `intervals` are some of the division's, sorted by time. */
+  constructor(intervals: readonly Interval[], division: Division) {
+    this.#intervals = intervals;
+    this.#division = division;
+  }
+
+  /** The longest part of the gap that counts in one of the intervals. It is `gap` itself if all of it counts. */
+  partOf(gap: Gap): Gap {
+    let longest: Gap | undefined;
+    for (const interval of this.#overlapping(gap)) {
+      const part = this.#partIn(gap, interval);
+      if (part === gap) return gap;
+      longest ??= part;
+    }
+    return longest ?? gap;
+  }
+
+  /**
+   * Whether the intervals share the doubt about an outage that was cut short. Those of a fault do even if they end at a
+   * further fault, provided that the outage had begun by then: the store may never have recovered from the first.
+   */
+  sharesDoubt(gap: Gap): boolean {
+    const part = this.partOf(gap);
+    return part === gap || (!part.isIdle && this.#overlapping(part).some(({ faults }) => faults.length > 0));
+  }
+
+  /** The latest first. */
+  *#overlapping({ startNs, endNs }: Span): Generator<Interval> {
+    for (let i = partitionPoint(this.#intervals, (one) => one.startNs < endNs) - 1; i >= 0; i--) {
+      const interval = this.#intervals[i] as Interval;
+      if (interval.endNs <= startNs) return;
+      yield interval;
+    }
+  }
+
+  /**
+   * A gap counts only up to the next fault if the interval ends at that fault, or if the gap was idle until then. The
+   * second case is that of a fault that is planned for the start of the next phase, and comes a moment after it.
+   */
+  #partIn(gap: Gap, interval: Interval): Gap {
+    const division = this.#division;
+    const faultNs = nextInjectionNs(division, interval.endNs);
+    if (faultNs >= gap.endNs) return gap;
+    const before = gapBefore(gap, faultNs);
+    const endsAtFault = division.intervals[division.latestAt(faultNs - 1)]?.startNs === interval.startNs;
+    return endsAtFault || (before.isIdle && !gap.isIdle) ? before : gap;
+  }
+}
