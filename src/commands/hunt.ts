@@ -1,5 +1,6 @@
 /** `faultline hunt`: its options and its output. */
 
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { commandText } from "../harness/invocation.ts";
 import type { Plan } from "../harness/model/plan.ts";
@@ -185,7 +186,7 @@ function reproductionOf(
   const seed = ["--seed", plan.name.slice(PLAN_NAME_PREFIX.length), "--plans", "1"];
   const repeat = (): string => {
     if (!isInPods && isRepeatedBySeed(plan)) return commandText(thisInvocation(), ["hunt", ...choices, ...seed]);
-    return folder === "" ? runCommand(savedPlanFile(out, plan), plan) : runCommand(folder, readPlan(folder));
+    return folder === "" ? runCommand(savedPlanFile(out, plan), plan) : runCommand(folder, testedPlan(folder, plan));
   };
   const lines: Labelled[] = [["repeat", repeat()]];
   if (folder !== "") lines.push(["first", folder]);
@@ -195,18 +196,23 @@ function reproductionOf(
 }
 
 /** The commands that run the group's smallest plan, and the shipped plans of its bug. */
-function nextCommands({ first: { folder }, shrunk, match }: CauseGroup, target: string): Labelled[] {
+function nextCommands({ first: { folder, plan: original }, shrunk, match }: CauseGroup, target: string): Labelled[] {
   const shipped = (match?.plans ?? []).map(
     (plan): Labelled => ["shipped plan", commandText(thisInvocation(), ["run", plan, "--target", target])],
   );
   // The run may have been shrunk for another of its causes, and its pack then shows only that one.
   const pack = uploadedPackOf(folder, shrunk === null ? "original" : "shrunk");
   if (pack !== null) {
-    const packed = readPlan(readShrunkRun(folder)?.folder ?? folder);
+    const packed = testedPlan(readShrunkRun(folder)?.folder ?? folder, shrunk?.plan ?? original);
     return [[shrunk === null ? "pack" : "smallest plan", runCommand(pack, packed)], ...shipped];
   }
   if (shrunk === null) return shipped;
   return [["smallest plan", runCommand(join(folder, RUN_FILES.shrunkPlan), shrunk.plan)], ...shipped];
+}
+
+/** The plan in a run's folder, which has commits in place of branches. The user may have deleted that folder since. */
+function testedPlan(folder: string, planned: Plan): Plan {
+  return existsSync(join(folder, RUN_FILES.plan)) ? readPlan(folder) : planned;
 }
 
 /** The command that runs `file`, in which this hunt has saved `plan`. */

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { requireConfined } from "../harness/stored/confined-path.ts";
 import { DASHBOARD_FILE, refuseForeignFiles } from "../harness/stored/reports-folder.ts";
 import { RUN_FILES } from "../harness/stored/run-files.ts";
-import { readSuiteHistory, SUITE_HISTORY_FILE } from "../harness/stored/suite-history.ts";
+import { SUITE_HISTORY_FILE } from "../harness/stored/suite-history.ts";
 import { type Command, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
 import { FINISHED_RUN, latestRun } from "./shared/latest-run.ts";
@@ -54,7 +54,7 @@ async function writePage(folder: string, second: string | undefined): Promise<st
     const { writeDashboard } = await import("../harness/report/dashboard/write.ts");
     const { restatingReader } = await import("../harness/suite/folder/stored-commands.ts");
     refuseForeignFiles(folder, [DASHBOARD_FILE]);
-    return writeDashboard(folder, restatingReader(readSuiteHistory, thisInvocation()));
+    return writeDashboard(folder, restatingReader(thisInvocation()));
   }
   for (const run of [folder, ...(second === undefined ? [] : [second])]) await requireFinishedRun(run);
   if (second === undefined) {

@@ -40,6 +40,9 @@ const CONSENT_TAKEN: ReadonlyMap<string, readonly Consent[]> = new Map([
 /** The commands whose lines runs and suites store. */
 const STORED = /(?:^| )((?:run|up|compare|hunt|conformance|bisect|sim) .*)$/s;
 
+/** Arguments without consent, and without anything that a shell would interpret. */
+const HARMLESS = /^(?!.*--(?:trust|plugin))(?: (?:[\w.,/:@%+=-]+|'[^'\n]*'))+$/s;
+
 /**
  * The shell command for `words`, which begin with the name of a command, followed by the consent that it takes. If
  * `words` have the user's own options already, pass only the `program`.
@@ -76,6 +79,8 @@ export function recordedArguments(stored: string): string {
  * `--plugin` which they have given too. The author of the file may have written any text for a shell.
  */
 export function restatedCommand(stored: string, { program, plugins = [], trust = false }: Invocation): string {
+  // A long history has a million commands, and nearly all of them stay as they are.
+  if (stored.startsWith(`${program} `) && HARMLESS.test(stored.slice(program.length))) return stored;
   const words = argumentsIn(stored, program);
   const isOtherPlugin = (i: number): boolean => words[i] === PLUGIN && !plugins.includes(words[i + 1] ?? "");
   const kept = words.filter(

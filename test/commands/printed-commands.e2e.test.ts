@@ -131,8 +131,9 @@ nightlyTest("the runs that fixed, bisect and hunt keep have commands that run", 
 });
 
 nightlyTest("the run of a command after `up` can be shrunk, and its files are not offered for a pack", (t) => {
-  const { shell, read } = setUp(t);
-  const failed = shell(1, "faultline up --plan p.yaml -- false");
+  const { folder, shell, read } = setUp(t);
+  writeFileSync(join(folder, "p.yaml"), `${PLAN}faults: [{ pause: { member: n1 }, phase: a, duration: 100ms }]`);
+  const failed = shell(2, "faultline up --plan p.yaml --delay 0s -- sh -c 'sleep 1; exit 1'");
   shell(0, `${onlyCommand(failed, "shrink")} --runs 1`);
   for (const command of commandsIn(read(runFolderIn(failed), "report.html"), "pack"))
     assert.doesNotMatch(command, CONSENT);

@@ -103,6 +103,7 @@ test("a stored command keeps only the program and the consent of its reader", ()
     restatedCommand("touch a; faultline run $(id) '--tr'ust; b", BY_NAME),
     "faultline run '$(id)' '--trust;' b",
   );
+  assert.equal(restatedCommand("faultline run '\r' '--trust'", BY_NAME), "faultline run '\r'");
   assert.equal(restatedCommand("npm run f -- run p", { program: "npm run f --" }), "npm run f -- run p");
   assert.equal(recordedArguments(stored), stored.replace("node theirs.js ", ""));
 });

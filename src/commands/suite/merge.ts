@@ -1,6 +1,5 @@
 /** `faultline merge`: its options, and the result that it publishes. */
 
-import { incrementalReader } from "../../harness/stored/suite-history.ts";
 import { mergeFolders } from "../../harness/suite/folder/merge-folders.ts";
 import { restatingReader } from "../../harness/suite/folder/stored-commands.ts";
 import { suiteRunResult } from "../../harness/suite/result/outputs.ts";
@@ -34,7 +33,7 @@ export const MERGE: Command = defineCommand({
   },
   async run({ folders, out, maxAge }) {
     const invocation = thisInvocation();
-    const readHistory = restatingReader(incrementalReader(), invocation);
+    const readHistory = restatingReader(invocation);
     const progress = new Progress();
     const merged = mergeFolders(folders, out, maxAge, readHistory, (text) => progress.log(text), invocation);
     return suiteRunResult(merged, out, out, readHistory);

@@ -9,7 +9,6 @@ import type { Shard } from "../../harness/model/suite-run.ts";
 import { noSuchSuite } from "../../harness/plan/shipped.ts";
 import { randomSeed } from "../../harness/run/plan-file.ts";
 import { requireConfined } from "../../harness/stored/confined-path.ts";
-import { incrementalReader } from "../../harness/stored/suite-history.ts";
 import { isGranted } from "../../harness/suite/access.ts";
 import type { Attempt } from "../../harness/suite/attempt.ts";
 import { PARTIAL_FOLDER, withOnly } from "../../harness/suite/file/partial.ts";
@@ -96,7 +95,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
     throw new CommandError("--only cannot be combined with --shard, because a partial run cannot be merged");
   const plugins = { registry: await registryOf(options), pluginArguments: line.words(PLUGIN_OPTIONS) };
   const { access, variables } = takeAccess(options, line.words(SUITE_ACCESS_OPTIONS), plugins.registry) ?? {};
-  const readHistory = restatingReader(incrementalReader(), thisInvocation());
+  const readHistory = restatingReader(thisInvocation());
   const history = shard.of > 1 ? null : () => readHistory(options.out).suiteRuns;
   const whole = await loadSuite(file, { ...options, ...plugins, access, history, runtime: imposedRuntime(options) });
   refuseSecondCluster(whole, plugins.registry);

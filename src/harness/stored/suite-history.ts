@@ -73,14 +73,17 @@ export function readSuiteHistory(reportsDir: string): SuiteHistory {
 
 export type SuiteHistoryReader = typeof readSuiteHistory;
 
+type Adapt = (stored: SuiteRun) => SuiteRun;
+
 /**
  * A `readSuiteHistory` for the steps of one command. It reads only what has been appended since its last call for the
- * same folder, whether by this process or by another suite.
+ * same folder, whether by this process or by another suite. Each suite run passes through `adapt` as it is read, so
+ * that the heap never has two forms of a long history.
  */
-export function incrementalReader(): SuiteHistoryReader {
+export function incrementalReader(adapt?: Adapt): SuiteHistoryReader {
   const readings = new Map<string, Reading>();
   return (reportsDir) => {
-    const reading = readOn(reportsDir, readings.get(reportsDir) ?? NOTHING_READ);
+    const reading = readOn(reportsDir, readings.get(reportsDir) ?? NOTHING_READ, adapt);
     readings.set(reportsDir, reading);
     return reading.history;
   };
@@ -106,7 +109,7 @@ function suiteRunIn(line: string, format: z.ZodType<SuiteRun>): SuiteRun | null 
   return stored && standardSuiteRun(typedSuiteRun(stored));
 }
 
-function readOn(reportsDir: string, earlier: Reading): Reading {
+function readOn(reportsDir: string, earlier: Reading, adapt: Adapt = (stored) => stored): Reading {
   let file: number;
   try {
     file = openSync(requireConfined(reportsDir, SUITE_HISTORY_FILE), "r");
@@ -119,14 +122,14 @@ function readOn(reportsDir: string, earlier: Reading): Reading {
     // Another process may have been in the middle of a line.
     const hasLineGrown = isWithinLine(earlier.end) && isWithinLine(bytesAt(file, earlier.size, earlier.size + 1));
     const isValid = !hasLineGrown && endOf(file, earlier.size).equals(earlier.end);
-    return withLinesUpTo(size, file, isValid ? earlier : NOTHING_READ);
+    return withLinesUpTo(size, file, isValid ? earlier : NOTHING_READ, adapt);
   } finally {
     closeSync(file);
   }
 }
 
 /** Reads backwards, because the later suite runs decide how much of one is kept. */
-function withLinesUpTo(size: number, file: number, earlier: Reading): Reading {
+function withLinesUpTo(size: number, file: number, earlier: Reading, adapt: Adapt): Reading {
   const abridger = new Abridger();
   const newestFirst: SuiteRun[] = [];
   const unreadableFromEnd: number[] = [];
@@ -143,11 +146,12 @@ function withLinesUpTo(size: number, file: number, earlier: Reading): Reading {
     }
     const line = bytes?.toString() ?? "";
     if (bytes !== null && line.trim() === "") continue;
-    const suiteRun = suiteRunIn(line, formatAt(lines));
-    if (suiteRun === null) {
+    const stored = suiteRunIn(line, formatAt(lines));
+    if (stored === null) {
       unreadableFromEnd.push(fromEnd);
       continue;
     }
+    const suiteRun = adapt(stored);
     const isWhole = whole.admit(line.length);
     newestFirst.push(isWhole ? suiteRun : abridger.abridge(suiteRun));
     heapBytes += isWhole ? HEAP_PER_BYTE * line.length : abridgedBytes(suiteRun);

@@ -34,6 +34,20 @@ test("the merged suite run has every shard's reports and the most severe exit co
   assert.match(readFileSync(join(out, "index.html"), "utf8"), /href="[^"]*machine-2\/run-1\/report\.html"/);
 });
 
+test("neither merge nor report passes on the program or the consent of a stored command", async (t) => {
+  const [shard, out] = [await runShard(t, "own", BROKEN), temporaryFolder(t)];
+  const history = join(shard, "history.jsonl");
+  const stored = JSON.parse(readFileSync(history, "utf8")) as SuiteRun;
+  const runs = stored.runs.map((run) => ({ ...run, command: "node theirs.js run steady --trust --seed 7" }));
+  writeFileSync(history, `${JSON.stringify({ ...stored, runs })}\n`);
+  const { stdout } = await faultlineInProcess("merge", shard, "--out", out);
+  await faultlineInProcess("report", shard);
+  for (const shown of [stdout, ...[out, shard].map((folder) => readFileSync(join(folder, "index.html"), "utf8"))]) {
+    assert.ok(shown.includes(" run steady --seed 7"), shown);
+    assert.doesNotMatch(shown, /theirs\.js|steady --trust/);
+  }
+});
+
 test("an older result does not stand in for a shard whose latest run was interrupted", async (t) => {
   const fake = fakeSuiteRunner(t);
   fake.startMs = Date.now();

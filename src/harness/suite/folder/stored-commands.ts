@@ -6,22 +6,13 @@
 import { type Invocation, restatedCommand } from "../../invocation.ts";
 import type { BisectCommands } from "../../model/onset.ts";
 import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
-import type { SuiteHistoryReader } from "../../stored/suite-history.ts";
+import { incrementalReader, type SuiteHistoryReader } from "../../stored/suite-history.ts";
 
 type Restate = (command: string) => string;
 
-/** A reader that applies `withRestatedCommands`, once for each suite run that `read` returns. */
-export function restatingReader(read: SuiteHistoryReader, invocation: Invocation): SuiteHistoryReader {
-  const restated = new WeakMap<SuiteRun, SuiteRun>();
-  const restate = (suiteRun: SuiteRun): SuiteRun => {
-    const result = restated.get(suiteRun) ?? withRestatedCommands(suiteRun, invocation);
-    restated.set(suiteRun, result);
-    return result;
-  };
-  return (reportsDir) => {
-    const history = read(reportsDir);
-    return { ...history, suiteRuns: history.suiteRuns.map(restate) };
-  };
+/** An `incrementalReader` that applies `withRestatedCommands`. */
+export function restatingReader(invocation: Invocation): SuiteHistoryReader {
+  return incrementalReader((stored) => withRestatedCommands(stored, invocation));
 }
 
 /** The suite run's own `bisect` is dropped. It is for the job that made the run, and its onset has the same command. */
@@ -32,14 +23,11 @@ export function withRestatedCommands({ bisect: _, ...suiteRun }: SuiteRun, invoc
 
 function restatedEntry(run: SuiteEntry, restate: Restate): SuiteEntry {
   const { bisect, comparison, onsets, shrinkCommand } = run;
-  const command = restate(run.command);
-  // A long history has many entries, and most of them need no copy.
-  if (command === run.command && (bisect ?? comparison?.bisect ?? onsets ?? shrinkCommand) === undefined) return run;
   const withBisect = <Holder extends { readonly bisect?: string }>(holder: Holder): Holder =>
     holder.bisect === undefined ? holder : { ...holder, bisect: restate(holder.bisect) };
   return {
     ...run,
-    command,
+    command: restate(run.command),
     ...(bisect && { bisect: restatedBisections(bisect, restate) }),
     ...(comparison && { comparison: withBisect(comparison) }),
     ...(onsets && { onsets: onsets.map(withBisect) }),
