@@ -22,8 +22,8 @@ jobs:
         with: { fetch-depth: 0 }
       - uses: actions/setup-node@v7
         with: { node-version: 26 }
-      # faultline builds etcd-ts from the clone. CHANGE: for Go etcd, write etcd@git: in place of both ts@git: below, and
-      # add the following step. For other stores, see docs/guide/ci.md, "Recipes".
+      # faultline builds etcd-ts from the clone. CHANGE: for Go etcd, write etcd@git: in place of both ts@git: below,
+      # and add the following step. For other stores, see docs/guide/ci.md, "Recipes".
       # - uses: actions/setup-go@v7
       #   with: { go-version: stable }
       # A hosted runner starts with an empty disk, so the suite's history and dashboard are kept in a branch.

@@ -427,7 +427,7 @@ nightlyTest(
       (start) => tutorial.find(({ text }) => start.test(text))?.text,
     );
     writeFileSync(join(folder, "my-plan.yaml"), plan as string);
-    const steps = `${setUp}\ncd bin\nfaultline validate ../my-plan.yaml --target mutant:read-locally`;
+    const steps = `${setUp}\ncd reports\nfaultline validate ../my-plan.yaml --target mutant:read-locally`;
     assert.match(runOrFail(steps, folder, variables), /my-plan/);
 
     writeFileSync(join(folder, "plan.yaml"), PLAN + UNREACHABLE_THRESHOLD);
