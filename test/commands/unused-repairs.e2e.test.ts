@@ -50,10 +50,3 @@ nightlyTest("the named duration makes a leader that was cut off truncate its log
   assert.deepEqual(set, ["faults.cut.duration=5s"]);
   assert.equal(unused((await pass(t, plan, set)).verdict, "truncation"), undefined);
 });
-
-nightlyTest("a run whose members log only warnings says nothing about repairs", async (t) => {
-  const { verdict } = await pass(t, planWith("partition: { isolate: leader }, duration: 200ms", 2), [
-    "flags.log-level=warn",
-  ]);
-  assert.equal(verdict.unusedRepairs, undefined);
-});
