@@ -22,7 +22,7 @@ const SEEDS = "seeds";
 const SEEDS_SHOWN_MAX = 3;
 const AFTER_DOUBT: NextStep = { text: "Replay that seed with `--seed` and `--trace` to see what the check lacked." };
 const AFTER_NO_RESULT =
-  "A hang or a crash is usually a bug in the build, and `--seed` repeats it. For another build, run its own `faultline sim` to see its whole output.";
+  "Repeat those seeds with the build's own `faultline sim`. A hang or a crash there is usually a bug in that build.";
 
 /** What `--seeds --json` prints. */
 export interface SimulatedSeeds extends SimTotals {
