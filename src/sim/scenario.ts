@@ -24,6 +24,7 @@ import {
   type Target,
 } from "./model.ts";
 import { transportOf } from "./transport/plan.ts";
+import { withTransportStories } from "./transport/stories.ts";
 
 const FIRST_FAULT_MS = 1_000;
 const HEAL_MS = 42_000;
@@ -116,7 +117,8 @@ export function scenarioOf(seed: number): Scenario {
   };
   const faults = scenario.leases === null || !isOn() ? scenario.faults : withLeaderPause(scenario.faults, rng);
   const transport = transportOf(namedPrng(seed, "transport"), members, scenario.load.valueMaxBytes);
-  return { ...scenario, transport, faults: withLogCompactions(faults, namedPrng(seed, "log cuts"), machines) };
+  const all = transport ? withTransportStories(faults, namedPrng(seed, "transport stories"), scenario) : faults;
+  return { ...scenario, transport, faults: withLogCompactions(all, namedPrng(seed, "log cuts"), machines) };
 }
 
 /** Adds a pause of the leader that outlasts the short leases' TTL, the classic hazard for lease expiry. */

@@ -95,6 +95,11 @@ export class Endpoint implements Party {
     return this.#transport.connectedSinceMs(peer) !== null;
   }
 
+  connectedForUs(peer: MemberId): number | null {
+    const sinceMs = this.#transport.connectedSinceMs(peer);
+    return sinceMs === null ? null : (this.#clock.monotonicMs() - sinceMs) * 1000;
+  }
+
   /** The transport as the member sees it. A process that has just died may still finish its step, without effect. */
   forMember(): ClusterTransport<Message> {
     const { checkers, leaving } = this.#parts;

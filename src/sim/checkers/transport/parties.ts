@@ -25,6 +25,8 @@ export interface Party {
   /** The number of its pending timers. */
   readonly timers: number;
   isConnectedTo(peer: MemberId): boolean;
+  /** For how long, by its own clock, it has taken the peer for connected. Null if it does not. */
+  connectedForUs(peer: MemberId): number | null;
 }
 
 /** The interval of the checks that no event triggers. */
@@ -74,7 +76,8 @@ export class Parties {
     const sinceUs = this.undisturbedSinceUs(sender, to) + this.reconnectUs;
     if (sender.peers.has(receiverId)) return sinceUs;
     // A member dials a peer that it does not list only after that peer has connected.
-    return receiver.peers.has(senderId) ? sinceUs + this.reconnectUs : Number.POSITIVE_INFINITY;
+    const forUs = receiver.connectedForUs(senderId);
+    return forUs === null ? Number.POSITIVE_INFINITY : Math.max(sinceUs, this.nowUs - forUs + this.reconnectUs);
   }
 
   isSteady(sender: Party, to: number): boolean {
