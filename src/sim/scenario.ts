@@ -117,7 +117,9 @@ export function scenarioOf(seed: number): Scenario {
   };
   const faults = scenario.leases === null || !isOn() ? scenario.faults : withLeaderPause(scenario.faults, rng);
   const transport = transportOf(namedPrng(seed, "transport"), members, scenario.load.valueMaxBytes);
-  const all = transport ? withTransportStories(faults, namedPrng(seed, "transport stories"), scenario) : faults;
+  const all = transport
+    ? withTransportStories(faults, namedPrng(seed, "transport stories"), scenario, transport)
+    : faults;
   return { ...scenario, transport, faults: withLogCompactions(all, namedPrng(seed, "log cuts"), machines) };
 }
 

@@ -34,7 +34,8 @@ const RETRANSMIT_MAX_US = 2_000_000;
  * connection, so at the same rate no link would ever be healthy.
  */
 const BACKGROUND_SHARE = 1 / 30;
-const SEGMENT_BYTES = 1460;
+/** At a limited rate, a segment takes at most this long. A link on which nothing arrives is dead, and not slow. */
+const SEGMENT_SECONDS = 0.04;
 
 export class Paths {
   readonly #world: World;
@@ -63,7 +64,10 @@ export class Paths {
 
   /** Null if the rate has no limit. */
   get bytesPerSecond(): number | null {
-    return this.#isCalm ? null : this.#plan.bytesPerSecond;
+    const { throttle } = this.#plan;
+    if (this.#isCalm || throttle === null) return null;
+    const sinceMs = this.#world.scheduler.nowUs / 1000 - throttle.atMs;
+    return sinceMs >= 0 && sinceMs < throttle.durationMs ? throttle.bytesPerSecond : null;
   }
 
   calm(): void {
@@ -88,12 +92,18 @@ export class Paths {
   /** Copies a write into segments, whose borders may fall anywhere. */
   segmentsOf(bytes: Uint8Array): Buffer[] {
     const copy = Buffer.from(bytes);
-    const segments: Buffer[] = [];
     const isSplit = this.#rng.float() < this.#conditions.plan().splitProbability / 4;
-    const maxBytes = this.bytesPerSecond === null ? copy.length : SEGMENT_BYTES;
-    let size = isSplit ? 1 + this.#rng.below(maxBytes) : maxBytes;
-    for (let at = 0; at < copy.length; at += size, size = maxBytes) segments.push(copy.subarray(at, at + size));
-    return segments;
+    if (!isSplit || copy.length < 2) return [copy];
+    const border = 1 + this.#rng.below(copy.length - 1);
+    return [copy.subarray(0, border), copy.subarray(border)];
+  }
+
+  /** How much of `bytes` is sent next at the current rate, and how long that takes. */
+  nextSegment(bytes: number): { readonly bytes: number; readonly sendUs: number } {
+    const rate = this.bytesPerSecond;
+    if (rate === null) return { bytes, sendUs: 0 };
+    const size = Math.min(bytes, Math.ceil(rate * SEGMENT_SECONDS));
+    return { bytes: size, sendUs: (size / rate) * 1e6 };
   }
 
   /** The time that a segment needs, with its retransmissions. Without those it is bounded. */

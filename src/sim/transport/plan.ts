@@ -6,8 +6,8 @@ import type { PeerLimits } from "../../etcd/peer/sender.ts";
 export interface TransportPlan {
   readonly limits: PeerLimits;
   readonly knobs: Pick<Knobs, "peerFrameBytes" | "snapshotChunkBytes">;
-  /** The rate of each connection until the faults end. Null for no limit. */
-  readonly bytesPerSecond: number | null;
+  /** A time in which each connection is too slow for the load. It ends early if the faults do. Null for none. */
+  readonly throttle: { readonly atMs: number; readonly durationMs: number; readonly bytesPerSecond: number } | null;
   /**
    * What a blocked link from i to j stops: all packets from i to j, as a packet filter does, or both directions of the
    * connections that i dialled, as a proxy does. Only the second leaves j able to send messages to i.
@@ -36,7 +36,7 @@ export interface StrangerPlan {
   readonly wrong: "cluster" | "recipient" | "initial state";
 }
 
-/** The share of seeds with the production transport. Each costs about twice as much CPU time as one with the model. */
+/** The share of seeds with the production transport. Each costs about half as much again as one with the model. */
 const SHARE = 0.3;
 const MIB = 1024 * 1024;
 
@@ -47,7 +47,7 @@ export function transportOf(rng: Prng, members: number, valueMaxBytes: number): 
   const target = rng.below(members);
   return {
     limits: {
-      queueBytes: rng.pick([2 * unit, 16 * unit, 64 * MIB]),
+      queueBytes: rng.pick([2 * unit, 8 * unit, 64 * MIB]),
       streamQueueBytes: rng.pick([0, 0, unit, MIB]),
       streamWindowBytes: rng.pick([unit, 4 * unit, MIB]),
     },
@@ -55,7 +55,10 @@ export function transportOf(rng: Prng, members: number, valueMaxBytes: number): 
       peerFrameBytes: rng.pick([1, 200, 4 * MIB]),
       snapshotChunkBytes: rng.pick([2 * unit, 8 * unit, MIB / 4]),
     },
-    bytesPerSecond: rng.pick([null, null, 20_000]),
+    throttle: rng.pick([
+      null,
+      { atMs: 1_000 + rng.below(32_000), durationMs: 8_000, bytesPerSecond: Math.max(1_000, unit) },
+    ]),
     blocks: rng.pick(["packets", "connections"]),
     addressing: rng.pick<Addressing>([
       { kind: "fixed", followsPeers: false },

@@ -59,7 +59,7 @@ export class Socket implements ByteStream, Direction {
   #peer: Socket | null = null;
   #handler: StreamHandler | null = null;
   #early: Payload[] = [];
-  #outbox = new Queue<{ readonly payload: Payload; readonly dueUs: number }>();
+  #outbox = new Queue<{ payload: Payload; readonly dueUs: number }>();
   #inbox: Buffer[] = [];
   /** Bytes that were written, and that the other process has not read. */
   #unreadBytes = 0;
@@ -210,8 +210,7 @@ export class Socket implements ByteStream, Direction {
       sending.delete(this);
       return;
     }
-    const { bytesPerSecond } = paths;
-    const sendUs = bytesPerSecond === null ? 0 : (first.payload.length / bytesPerSecond) * 1e6;
+    const { sendUs } = paths.nextSegment(first.payload.length);
     this.#schedule(Math.max(first.dueUs - world.scheduler.nowUs, sendUs));
   }
 
@@ -222,7 +221,7 @@ export class Socket implements ByteStream, Direction {
 
   readonly #transmit = (): void => {
     this.#isScheduled = false;
-    const { paths, world } = this.#medium;
+    const { paths } = this.#medium;
     if (this.#outbox.length === 0) return;
     const fate = paths.fateOf(this);
     if (fate === "dropped") this.blackHole();
@@ -233,12 +232,28 @@ export class Socket implements ByteStream, Direction {
       return;
     }
     const peer = this.#peer as Socket;
-    const arrived: Payload[] = [];
-    do arrived.push(this.#outbox.shift()?.payload as Payload);
-    while (paths.bytesPerSecond === null && (this.#outbox.first?.dueUs ?? Infinity) <= world.scheduler.nowUs);
+    const arrived = this.#takeDue();
     this.#scheduleFirst();
     peer.#receive(arrived);
   };
+
+  /** Takes one segment at a limited rate, and otherwise all that are due. */
+  #takeDue(): Payload[] {
+    const { paths, world } = this.#medium;
+    const due: Payload[] = [];
+    for (let first = this.#outbox.first; first !== undefined; first = this.#outbox.first) {
+      if (due.length > 0 && (paths.bytesPerSecond !== null || first.dueUs > world.scheduler.nowUs)) break;
+      const { payload } = first;
+      const { bytes } = paths.nextSegment(payload.length);
+      if (typeof payload !== "string" && bytes < payload.length) {
+        first.payload = payload.subarray(bytes);
+        return [payload.subarray(0, bytes)];
+      }
+      this.#outbox.shift();
+      due.push(payload);
+    }
+    return due;
+  }
 
   #dropOutbox(): void {
     this.#outbox = new Queue();

@@ -1,6 +1,7 @@
 /** Sequences of faults for the seeds with the production transport, in situations that only it treats specially. */
 import type { Prng } from "../../base/prng.ts";
 import type { PlannedFault, Scenario } from "../model.ts";
+import type { TransportPlan } from "./plan.ts";
 
 type Step = Omit<PlannedFault, "number">;
 
@@ -9,6 +10,7 @@ export function withTransportStories(
   faults: readonly PlannedFault[],
   rng: Prng,
   { members, spares, healMs }: Pick<Scenario, "members" | "spares" | "healMs">,
+  { addressing }: TransportPlan,
 ): readonly PlannedFault[] {
   const anyTime = (): number => 1_000 + rng.below(healMs - 6_000);
   const steps: Step[] = [];
@@ -19,6 +21,12 @@ export function withTransportStories(
     steps.push({ atMs: anyTime(), durationMs: 1_500, fault: { kind: "crash", target: "leader", how: "stop" } });
   if (members > 3 && rng.float() < 0.5)
     steps.push({ atMs: anyTime(), durationMs: 1, fault: { kind: "membership", change: "remove", leader: false } });
+  if (addressing.kind === "moving")
+    steps.push({
+      atMs: anyTime(),
+      durationMs: 3_500,
+      fault: { kind: "crash", target: addressing.machine, how: "kill" },
+    });
   return [...faults, ...steps.map((step, i) => ({ ...step, number: faults.length + i }))];
 }
 

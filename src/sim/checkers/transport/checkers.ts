@@ -54,8 +54,9 @@ export class TransportCheckers {
   }
 
   exited(machine: number): void {
-    const { all } = this.#parties;
+    const { all, exitedAtUs, nowUs } = this.#parties;
     all[machine] = null;
+    exitedAtUs[machine] = nowUs;
     for (const to of all.keys()) this.messages.release(machine, to);
     this.requests.exited(machine);
     this.snapshots.exited(machine);

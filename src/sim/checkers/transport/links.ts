@@ -12,6 +12,8 @@ import { type Parties, type Party, POLL_US, secondsOf } from "./parties.ts";
 
 /** Dials of one peer between two polls. Backoff allows a fifth of this. */
 const DIALS_MAX = 50;
+/** A removed member that gets to dial this often was not told. The first dial may go to a URL that does not work. */
+const REMOVED_DIALS_MAX = 4;
 /** The main connection and the priority connection. */
 const CONNECTIONS_MAX = 2;
 /** A connection has timers for its handshake, its deadlines, its pings and a snapshot's data. */
@@ -21,6 +23,8 @@ interface LinkState {
   dials: number;
   /** The start of the steady period that was last counted. */
   countedUs: number;
+  /** When the sender has dialled a peer that knows it to be removed. */
+  readonly removedDialsUs: number[];
 }
 
 export class LinkChecker {
@@ -29,7 +33,7 @@ export class LinkChecker {
 
   constructor(parties: Parties) {
     this.#parties = parties;
-    this.#links = parties.all.map(() => parties.all.map(() => ({ dials: 0, countedUs: 0 })));
+    this.#links = parties.all.map(() => parties.all.map(() => ({ dials: 0, countedUs: 0, removedDialsUs: [] })));
   }
 
   dialled(sender: Party, socket: Socket): void {
@@ -38,8 +42,12 @@ export class LinkChecker {
     this.#checkWanted(sender, socket, "dials");
     if (++this.#link(sender, to).dials > DIALS_MAX)
       parties.fail(`${sender.name} has dialled ${machineName(to)} ${DIALS_MAX} times within ${POLL_US / 1000} ms`);
-    if (!sender.snapshotSockets.has(socket) && connectionsOf(sender, to).length > 1)
-      parties.world.count("transport: priority connections");
+    if (sender.snapshotSockets.has(socket)) return;
+    if (connectionsOf(sender, to).length > 1) parties.world.count("transport: priority connections");
+    else if (this.#awaitsRemoval(sender, to)) {
+      this.#link(sender, to).removedDialsUs.push(parties.nowUs);
+      this.#checkToldRemoved(sender, to);
+    }
   }
 
   /** `transfers` is the number of snapshots that the sender is sending to that machine. */
@@ -108,10 +116,16 @@ export class LinkChecker {
       );
   }
 
+  #awaitsRemoval({ number, isToldRemoved }: Party, to: number): boolean {
+    return !isToldRemoved && this.#parties.all[to]?.removed.has(memberId(number)) === true;
+  }
+
   #checkToldRemoved(sender: Party, to: number): void {
     const parties = this.#parties;
-    if (sender.isToldRemoved || parties.all[to]?.removed.has(memberId(sender.number)) !== true) return;
-    if (parties.undisturbedSinceUs(sender, to) + parties.reconnectUs < parties.nowUs)
+    if (!this.#awaitsRemoval(sender, to)) return;
+    const sinceUs = parties.undisturbedSinceUs(sender, to);
+    const dials = this.#link(sender, to).removedDialsUs.filter((atUs) => atUs > sinceUs).length;
+    if (dials >= REMOVED_DIALS_MAX || sinceUs + parties.reconnectUs < parties.nowUs)
       parties.fail(`${sender.name} was not told of its removal, although it can reach ${machineName(to)}`);
   }
 

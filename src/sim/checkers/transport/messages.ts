@@ -20,6 +20,8 @@ interface Sent {
   readonly message: Message;
   sent: number;
   arrived: number;
+  /** The channel's `emptied` when it was first sent. */
+  readonly emptied: number;
 }
 
 /** The messages from one machine to another. */
@@ -27,7 +29,8 @@ class Channel {
   readonly records = new Map<number, Sent>();
   /** The messages that must arrive or be reported, and when they were sent. */
   readonly owed = new Map<Sent, number>();
-  /** The size of all that was sent since the queue was last known to be empty, and that of the largest batch. */
+  /** How often the queue was known to be empty, and the size of all that may have stayed in it since. */
+  emptied = 0;
   queuedMaxBytes = 0;
   batchMaxBytes = 0;
   /** Whether a heartbeat or a response to one was sent since the last poll. */
@@ -65,7 +68,7 @@ export class MessageChecker {
     let batchBytes = 0;
     for (const message of messages) {
       const key = fingerprintOf(message);
-      const record = channel.records.get(key) ?? { message, sent: 0, arrived: 0 };
+      const record = channel.records.get(key) ?? { message, sent: 0, arrived: 0, emptied: channel.emptied };
       if (record.sent++ === 0) channel.records.set(key, record);
       if (isOwed && !channel.owed.has(record)) channel.owed.set(record, parties.nowUs);
       channel.hasBeaten ||= isBeat(message);
@@ -92,6 +95,9 @@ export class MessageChecker {
       if (++record.arrived > 2 * record.sent)
         parties.fail(`${receiver.name} got a message from ${nameOf(peer)} more than twice: ${textOf(message)}`);
       channel.owed.delete(record);
+      // A message without a payload may have overtaken itself, and still be queued.
+      if (record.sent === 1 && record.arrived === 1 && record.emptied === channel.emptied && payloadOf(message) > 0)
+        channel.queuedMaxBytes -= sizeOf(message);
       if (isBeat(message)) channel.unheardPolls = 0;
     }
   }
@@ -138,8 +144,10 @@ export class MessageChecker {
     }
     if (!parties.tcp.isIdle(sender.number, to)) return;
     const [oldest] = owed;
-    if (oldest === undefined) channel.queuedMaxBytes = 0;
-    else if (oldest[1] < parties.nowUs - HELD_MAX_US) {
+    if (oldest === undefined) {
+      channel.emptied++;
+      channel.queuedMaxBytes = 0;
+    } else if (oldest[1] < parties.nowUs - HELD_MAX_US) {
       const what = `its message of ${(oldest[1] / 1e6).toFixed(6)} s, ${textOf(oldest[0].message)},`;
       parties.fail(`${sender.name} has neither delivered ${what} nor reported ${machineName(to)} as unreachable`);
     }

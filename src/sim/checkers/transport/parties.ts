@@ -37,6 +37,8 @@ export class Parties {
   readonly tcp: Tcp;
   /** By machine. Null while it has no transport. */
   readonly all: (Party | null)[];
+  /** By machine, when its last process ended. */
+  readonly exitedAtUs: number[];
   /**
    * The time in which a transport must notice a dead connection and replace it. It needs a little over one election
    * timeout for that, and as long again for each URL whose dial hangs.
@@ -47,6 +49,7 @@ export class Parties {
     this.world = tcp.world;
     this.tcp = tcp;
     this.all = new Array<Party | null>(machines).fill(null);
+    this.exitedAtUs = new Array<number>(machines).fill(0);
     const elections = addressing.kind === "dead-url" && addressing.hangs ? 3.5 : 2;
     this.reconnectUs = (elections * this.world.scenario.electionMs + 1_000) * 1000;
   }
@@ -91,17 +94,15 @@ export class Parties {
   #canFind(seeker: Party, moved: Party): boolean {
     if (!this.tcp.isStale(moved.number)) return true;
     const { readyAtUs } = moved;
-    const { number, runningSinceUs } = seeker;
+    const { number } = seeker;
     if (readyAtUs === null || !moved.peers.has(memberId(number))) return false;
     if (moved.runningSinceUs > readyAtUs || moved.removed.has(memberId(number))) return false;
-    const calmUs = readyAtUs - this.reconnectUs;
+    // By then, every member that was running has noticed that the former process is gone.
+    const noticedUs = readyAtUs - this.reconnectUs;
     return (
-      runningSinceUs <= calmUs &&
-      this.all.every((other, machine) => {
-        const clearUs = this.tcp.paths.clearSinceUs(number, machine);
-        if (machine === moved.number) return clearUs <= readyAtUs;
-        return machine === number || other === null || Math.max(clearUs, other.runningSinceUs) <= calmUs;
-      })
+      (this.exitedAtUs[moved.number] as number) <= noticedUs &&
+      this.tcp.paths.clearSinceUs(number, moved.number) <= readyAtUs &&
+      this.all.every((other) => other === null || other === moved || other.runningSinceUs <= noticedUs)
     );
   }
 }

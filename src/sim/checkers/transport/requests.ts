@@ -47,6 +47,7 @@ export class RequestChecker {
     add(this.#inTransit, key, 1);
     const answer = await send();
     this.#pending.delete(pending);
+    pending.isExcused ||= parties.tcp.paths.bytesPerSecond !== null;
     parties.world.count(answer === null ? "transport: requests without a response" : "transport: requests answered");
     if (answer !== null && !pending.answers.has(fingerprintOf(answer)))
       parties.fail(`${sender.name} got a response that ${nameOf(peer)} did not give to its request`);
