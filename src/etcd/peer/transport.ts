@@ -129,7 +129,8 @@ export class PeerTransport implements ClusterTransport<Message> {
   receive(handler: ClusterTransportHandler<Message>): void {
     assert(this.#handler === null, "a transport has one handler");
     this.#handler = handler;
-    for (const [peer, known] of this.#peers) known.sender = this.#dial(peer, known);
+    // A leader that this member does not list may have connected while the store was loading.
+    for (const [peer, known] of [...this.#peers, ...this.#unlisted]) known.sender = this.#dial(peer, known);
   }
 
   setPeers(peers: ReadonlyMap<MemberId, readonly string[]>, removed: ReadonlySet<MemberId>): void {

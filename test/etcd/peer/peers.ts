@@ -36,6 +36,8 @@ export interface PeerSpec {
   readonly trace?: Trace;
   readonly network?: StreamNetwork;
   readonly clock?: ManualClock;
+  /** Awaited while the member listens but has no handler yet, as when it loads its store. */
+  readonly loading?: () => Promise<void>;
   readonly snapshot?: ClusterTransportHandler<Message>["snapshot"];
   readonly request?: ClusterTransportHandler<Message>["request"];
 }
@@ -63,6 +65,7 @@ export async function startPeer(context: TestContext, spec: PeerSpec): Promise<P
   const received: Peer["received"] = [];
   const unreachable: MemberId[] = [];
   let removals = 0;
+  await spec.loading?.();
   transport.receive({
     messages: (from, messages) => {
       for (const message of messages) received.push({ from, message });
