@@ -76,7 +76,7 @@ test("a stale linearizable read is not presented as a service that was kept", ()
   const finding = { ...STALE_READ, class: "stale read", byFault: { "partition-leader": 9 }, byMember: { n1: 9 } };
   const verdict = { ...VERDICT, checks: [failedCheck("linearizable", [finding])] };
   const [cost, service] = sentencesWith({ stretches: [CALM, { ...CUT, places: CALM.places }] }, verdict);
-  assert.match(cost, /must be current, but some were not/);
+  assert.match(cost, /must be current, but some in this run were not/);
   assert.match(
     service,
     /, n1 \(hit by the fault\) .* linearizable reads \(some stale, which is a violation\)[^;]*; (?!.*violation)/,

@@ -11,7 +11,7 @@ body { max-width: 1240px; padding-top: 16px; }
 h1.described { font-size: 22px; margin: 0 0 2px; text-wrap: pretty; } h1.described span { font-size: 15px; font-weight: 400; margin-left: 6px; }
 header .verdict { font-size: 19px; line-height: 1.35; margin: 10px 0 6px; } .verdict .badge { font-size: 15px; margin-right: 4px; vertical-align: 1px; }
 .measured { margin: 6px 0; padding-left: 20px; line-height: 1.4; overflow-wrap: anywhere; } .measured li + li { margin-top: 3px; }
-.next ~ .measured { margin-top: 10px; font-size: 14px; }
+.next ~ .measured { margin-top: 10px; font-size: 13px; }
 .cause { max-width: none; margin: 6px 0; }
 .after { margin: 8px 0; max-width: none; } .soft.after { font-size: 13px; }
 .overview { display: flex; flex-wrap: wrap; gap: 12px; margin-top: 16px; }

@@ -33,7 +33,7 @@ type Freshness = readonly [linearizable: string, serializable: string];
 
 /** One sentence for each kind of read that has a median or its own closed loops. The first explains the modes. */
 export function readCostTexts(baseline: Baseline | null, samples: Samples, verdict: Verdict): readonly string[] {
-  const promise = ` (must be current${staleReads(verdict).length > 0 ? ", but some were not" : ""})`;
+  const promise = ` (must be current${staleReads(verdict).length > 0 ? ", but some in this run were not" : ""})`;
   const freshnessAt = (i: number): Freshness => (i === 0 ? [promise, MAY_BE_STALE] : ["", ""]);
   if (comparesPeaks(samples)) return peakKinds(samples).map((kind, i) => peaksText(kind, samples, freshnessAt(i)));
   // The latency of a closed loop depends on its number of clients, so one median of several loops says nothing.
