@@ -171,8 +171,9 @@ function groupWatchRows({ members, stopped, delivery }: ServiceGroup): readonly 
   const watches = members.flatMap(({ services }) => services.filter(({ kind }) => kind === "events"));
   if (stopped.includes("events")) return [{ label: WATCH_LABEL, state: "silent" }];
   if (watches.length === 0 || delivery === null) return [];
-  const hasEvents = delivery.count > 0 && watches.some(({ state }) => state === "served");
-  return [watchRow(hasEvents ? null : NO_EVENTS, delivery)];
+  if (!watches.some(({ state }) => state === "served")) return [watchRow(NO_EVENTS, delivery)];
+  // The events of earlier puts have no latency here.
+  return delivery.count === 0 ? [] : [watchRow(null, delivery)];
 }
 
 function watchRow(state: string | null, latency: LatencySummary): MeasuredRow {

@@ -69,14 +69,15 @@ function haveSameStops(a: MemberService, b: MemberService): boolean {
   return stoppedOf(a).join() === stoppedOf(b).join() && isViolated(a) === isViolated(b);
 }
 
-/** Only what both members served can tell them apart. */
+/** Only what both members served can tell them apart. Beside a service that stopped, the speed of the rest does not. */
 function differ(a: MemberService, b: MemberService): boolean {
+  const hasStop = stoppedOf(a).length > 0;
   return a.services.some((own) => {
     const other = b.services.find(({ kind }) => kind === own.kind);
     if (own.state !== "served" || other?.state !== "served") return false;
     const hasErrors = Math.max(own.errors, other.errors) >= ERRORS_MIN;
     return (
-      areApart(own.mediansNs[0] ?? null, other.mediansNs[0] ?? null, MARGINS.medianNs) ||
+      (!hasStop && areApart(own.mediansNs[0] ?? null, other.mediansNs[0] ?? null, MARGINS.medianNs)) ||
       (hasErrors && areApart(errorShareOf(own), errorShareOf(other), MARGINS.share)) ||
       areApart(own.behindNs, other.behindNs, MARGINS.waitNs) ||
       areApart(own.pauseNs, other.pauseNs, MARGINS.waitNs)

@@ -75,6 +75,11 @@ function requestsOf({ operations }, spans) {
   });
 }
 
+/** Null stands for the whole cluster. */
+function isOn(member: string | null, record): boolean {
+  return member === null || record.member === member;
+}
+
 function quantile(values: readonly number[], share: number): number {
   return values.toSorted((a, b) => a - b)[Math.floor(share * values.length)];
 }
@@ -87,7 +92,7 @@ function largest(values: readonly number[]): number {
 function truthOf(run, requests, member: string, kind: string, spans) {
   const isProof = (ns: number): boolean => spans.some(({ from, to }) => ns >= from && ns < to);
   if (kind === "events") {
-    const events = run.history.watchEvents.filter((event) => event.member === member);
+    const events = run.history.watchEvents.filter((event) => isOn(member, event));
     const arrivals = Map.groupBy(events, ({ revision }) => revision);
     const puts = requests.filter(({ request, isOk }) => isOk && request.kind === "put");
     const lackedNs = (put, start: number, end: number): number => {
@@ -108,7 +113,7 @@ function truthOf(run, requests, member: string, kind: string, spans) {
       behindNs: () => largest(spans.flatMap(({ start, end }) => puts.map((put) => lackedNs(put, start, end)))),
     };
   }
-  const all = requests.filter((one) => one.member === member && one.kind === kind);
+  const all = requests.filter((one) => isOn(member, one) && one.kind === kind);
   const asked = all.filter(({ span }) => spans.includes(span));
   const errors = asked.filter(({ isOk }) => !isOk);
   const endsNs = all.flatMap(({ isOk, endNs }) => (isOk ? endNs : [])).sort((a, b) => a - b);
@@ -206,7 +211,9 @@ export function assertTrueToHistory(given, isPlain: boolean) {
       for (const claim of clause.served)
         if (!isWorkloadSubject(claim.kind)) assertServed(claim, clause, truthOn, isPlain);
     }
-    const denied = everyone.flatMap((member) =>
+    // A plan of one member measures no member apart, even if the cluster grows.
+    const isPooled = period.groups[0]?.members[0].member === null;
+    const denied = (isPooled ? [] : everyone).flatMap((member) =>
       kinds.flatMap((kind) => {
         const { wasDenied, hasServed } = truthOn({ member, side: null }, kind);
         return wasDenied && !hasServed ? { member, kind } : [];
@@ -233,11 +240,11 @@ function assertRows({ members, requests: { classes } }, spans, requests): void {
     spans.includes(span) &&
     members.some(
       (one) =>
-        one.member === member &&
+        isOn(one.member, { member }) &&
         (one.side === null || span.active.some(({ hit }) => hit.includes(member)) === (one.side === "hit")),
     );
   const own = requests.filter(isOwn);
-  const errors = classes.reduce((count, { failed, unknown, dropped = 0 }) => count + failed + unknown - dropped, 0);
+  const errors = classes.reduce((count, { failed, unknown }) => count + failed + unknown, 0);
   assert.equal(errors, own.filter(({ isOk }) => !isOk).length);
   const maxNs = largest(own.map(({ isOk, fromNs, endNs }) => (isOk ? endNs - fromNs : 0)));
   assert.equal(largest(classes.map(({ latency }) => latency.maxNs ?? 0)), maxNs);

@@ -4,6 +4,7 @@ import type { Plan } from "../../../../src/harness/model/plan.ts";
 import { planText } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { randomPlan } from "../../../../src/harness/reproduce/hunt/generate/random-plan.ts";
+import { readSamples } from "../../../../src/harness/stored/run-files.ts";
 import { SEED } from "../../../support/effort.ts";
 import { Workspace } from "../../../support/faultline.ts";
 import { nightlyTest } from "../../../support/nightly.ts";
@@ -21,6 +22,7 @@ for (let seed = FIRST_SEED; seed < FIRST_SEED + PLANS; seed++)
     const { stdout, stderr } = await place.run().ended;
     const [folder] = place.runs();
     assert.ok(folder !== undefined, stderr + stdout);
+    if (readSamples(folder).unsent > 0) return t.skip("the history lacks the requests that were dropped");
     const clauses = await assertStoredRunIsTrue(folder);
     assert.ok(clauses.length > 0, `nothing was said about the faults\n${stderr}${stdout}`);
   });

@@ -10,9 +10,10 @@ export async function assertStoredRunIsTrue(folder: string) {
   const header = await readRunHeader(folder);
   const records = Object.groupBy(await Array.fromAsync(allRecordsOf(folder)), ({ type }) => type);
   const { operation: operations = [], event: watchEvents = [], watcher: watchers = [] } = records;
-  const { watchersPerMember, watchedKeys = null } = plan.clients;
+  const { watchersPerMember, watchedKeys = null, watchFrom = "next" } = plan.clients;
   const isPlain =
     watchedKeys === null &&
+    watchFrom === "next" &&
     Map.groupBy(watchers, ({ watcher, member }) => `${watcher} ${member}`).size === watchersPerMember * plan.members &&
     plan.phases.every(({ loop }) => loop.kind === "open") &&
     !watchers.some(({ compactRevision }) => compactRevision !== undefined) &&

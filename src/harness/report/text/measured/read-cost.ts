@@ -12,7 +12,7 @@ import {
   readClasses,
   readModeOf,
 } from "../../../model/operations.ts";
-import type { ClassSummary, IntervalSummary, Samples } from "../../../model/samples.ts";
+import { type ClassSummary, type IntervalSummary, NO_LATENCY, type Samples } from "../../../model/samples.ts";
 import type { Verdict } from "../../../model/verdict.ts";
 import type { Baseline, Measured } from "../../service/baseline.ts";
 import { onlyClassOf } from "../comparison.ts";
@@ -24,6 +24,8 @@ import { staleReads } from "./stale-reads.ts";
 const SAME_SHARE = 0.05;
 /** A member whose median is this many times another's, and longer by the margin, is not hidden in one value. */
 const UNEVEN = { factor: 2, marginNs: 2e6 } as const;
+/** The medians of fewer reads differ by more than that by chance, so they need the higher factor. */
+const FEW_READS = { count: 100, factor: 5 } as const;
 const MAY_BE_STALE = " (may be stale)";
 /** What the sentences call one read of each kind. */
 export const READ_NOUNS: Readonly<Record<ReadKind, string>> = { get: "read", range: "range read" };
@@ -70,12 +72,14 @@ function unevenText(name: OperationClass, { places = [] }: Measured): string | n
   const medians = places
     .filter((place) => place.members.includes(place.name))
     .flatMap((place) => {
-      const ns = place.classes.find((one) => one.class === name)?.latency.p50Ns ?? null;
-      return ns === null ? [] : { member: place.name, ns };
+      const { p50Ns: ns, count } = place.classes.find((one) => one.class === name)?.latency ?? NO_LATENCY;
+      return ns === null ? [] : { member: place.name, ns, count };
     })
     .sort((a, b) => a.ns - b.ns);
   const [low, high] = [medians[0], medians.at(-1)];
-  if (!low || !high || high.ns < Math.max(UNEVEN.factor * low.ns, low.ns + UNEVEN.marginNs)) return null;
+  if (!low || !high) return null;
+  const { factor } = Math.min(low.count, high.count) < FEW_READS.count ? FEW_READS : UNEVEN;
+  if (high.ns < Math.max(factor * low.ns, low.ns + UNEVEN.marginNs)) return null;
   return [low, high].map(({ member, ns }) => `${formatDuration(ns)} (${member})`).join(" to ");
 }
 

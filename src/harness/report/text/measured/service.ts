@@ -131,7 +131,9 @@ function briefText({ served, pauseNs }: Clause, nounOf: NounOf): string {
     ...each(({ kind, behindNs }) => (behindNs === null ? null : `${nounOf(kind)} ${behindText(kind, behindNs)}`)),
     ...each(({ kind, isViolated }) => (isViolated ? `some ${nounOf(kind)} stale, which is a violation` : null)),
   ];
-  return `${pauseNs === 0 ? "kept serving" : "served"}${speed}${pauseText(pauseNs)}${inParentheses(remarks)}`;
+  // Only a measured lack of outages shows that the service never broke off.
+  const kinds = pauseNs === null ? ` ${ALL_OF.format(served.map(({ kind }) => nounOf(kind)))}` : "";
+  return `${pauseNs === 0 ? "kept serving" : `served${kinds}`}${speed}${pauseText(pauseNs)}${inParentheses(remarks)}`;
 }
 
 function pauseText(pauseNs: number | null): string {
