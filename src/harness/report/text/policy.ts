@@ -159,7 +159,7 @@ function availabilityText(total: AvailabilityCoverage): string {
   const { elections, whileAway } = WAIVER_LIMITS.recovery;
   // Where the two rules for the recovery time meet. With a shorter election timeout, neither gives more than this.
   const seconds = Math.ceil((whileAway.seconds * elections) / (elections - whileAway.elections));
-  return `${checked}; to check both, keep the leader down for over ${elections} election timeouts and over ${seconds} s, and the load going for as long after that`;
+  return `${checked}; each must last over ${elections} election timeouts and over ${seconds} s`;
 }
 
 function excusedText({ fault, otherFaults, isFloorChecked }: ExcusingFaults, requests: string): string {
