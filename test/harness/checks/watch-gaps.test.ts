@@ -23,7 +23,7 @@ const HEADER = {
   watchEventsLost: 0,
 };
 
-type Delivery = "event" | "none" | "progress" | "twice" | "altered";
+type Delivery = "event" | "none" | "progress" | "twice" | "altered" | "other key";
 
 /** Puts to seven keys make the revisions 2 to `LAST`. The put of revision 30 times out, and watcher 0 gets all. */
 function historyWith(deliveryOf: (watcher: number, revision: number) => Delivery) {
@@ -35,7 +35,7 @@ function historyWith(deliveryOf: (watcher: number, revision: number) => Delivery
     for (const watcher of [0, 1, 2]) {
       const delivery = watcher === 0 ? "event" : deliveryOf(watcher, revision);
       const send = (shown: string, afterMs: number) =>
-        history.event(watcher, key, shown, revision, version, atMs + afterMs);
+        history.event(watcher, delivery === "other key" ? "k9" : key, shown, revision, version, atMs + afterMs);
       if (delivery === "progress") history.progress(watcher, revision, atMs + 2);
       else if (delivery !== "none") send(delivery === "altered" ? "other" : value, 2);
       if (delivery === "twice") send(value, 3);
@@ -69,6 +69,13 @@ test("a finding tells the jump and an acknowledged write of its gap, and counts 
     );
     match(lines.at(-1), /^ {2}26 missed events in 3 gaps\. Members: /);
   }
+});
+
+test("a watcher that got a wrong event among the missed ones is not said to have jumped over it", () => {
+  const deliveries = { 11: "none", 12: "none", 13: "other key", 14: "none" };
+  const history = historyWith((watcher, revision) => (watcher === 1 && deliveries[revision]) || "event");
+  const missed = checkOne("watch", history).findings.find(({ gaps }) => gaps !== undefined);
+  match(missed.text, /but it missed 3 events/);
 });
 
 test("an event that several progress notifications pass over counts once", () => {

@@ -22,6 +22,8 @@ export interface WatchGap {
   /** The latest first. */
   readonly skipped: SkippedChange[];
   firstProven?: SkippedChange;
+  /** Whether the watch got a wrong event for one of the revisions in between. */
+  hasWrongEvent?: boolean;
 }
 
 /** For example "k12 = 9 (mod revision 812, version 3)". */
@@ -49,9 +51,9 @@ export function explainGap(
   return { reason: `it ${jump}${loss}`, against: change.writer, key: change.key };
 }
 
-/** False if the watch lacks only parts of the revisions at the two ends of the gap. */
-function hasJumped({ from, isAtStart, skipped }: WatchGap, to: number): boolean {
+/** False if the watch lacks only parts of the revisions at the two ends of the gap, or got an event in between. */
+function hasJumped({ from, isAtStart, skipped, hasWrongEvent = false }: WatchGap, to: number): boolean {
   const isInside = ({ change: { modRevision } }: SkippedChange): boolean =>
     (isAtStart || modRevision > from) && modRevision < to;
-  return skipped.some(isInside);
+  return !hasWrongEvent && skipped.some(isInside);
 }

@@ -457,11 +457,15 @@ class SessionCheck {
       const row = (this.#deliveredBy[at - this.#begin] as number) - 1;
       const change = this.#expected[at] as KeyChange;
       if (row >= 0) passedBy = row;
-      if (row >= 0 && gap.skipped.length > 0) {
+      if (row >= 0 && (gap.skipped.length > 0 || gap.hasWrongEvent)) {
         Object.assign(gap, { from: change.modRevision, isAtStart: false });
         gap = newGap();
       }
-      if (row >= 0 || this.#altered.has(change.modRevision)) continue;
+      if (row >= 0) continue;
+      if (this.#altered.has(change.modRevision)) {
+        gap.hasWrongEvent = true;
+        continue;
+      }
       const isOverwritten = change.key.lastChange(change.modRevision) !== change;
       if (isOverwritten && this.#mayBeCompactedAt(change.modRevision, passedBy)) continue;
       if (isOverwritten && passedBy >= 0 && history.events.revision.get(passedBy) === change.modRevision) {
