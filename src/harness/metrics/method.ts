@@ -1,5 +1,6 @@
 /** Tells which metrics a change in the method of measurement affects. Values of two methods are never compared. */
 
+import { sum } from "../../base/sum.ts";
 import { seriesOriginOf } from "../model/build.ts";
 import { hadLateTimers } from "../model/earlier-timers.ts";
 import { splitMetricName } from "../model/metric.ts";
@@ -13,6 +14,9 @@ import { measureOf } from "./measures.ts";
 export const LATENCY_REVISION = 2;
 /** Since revision 2, every delay on the embedded proxy has a precise timer. A suite tells that by the fingerprint. */
 export const DELAY_REVISION = 2;
+
+/** A fault that is planned for this long after another has healed cannot end that one's interval. */
+const FAULTS_APART_MS = 1000;
 
 /** How a value in a suite's history was measured. */
 export type Method = Pick<SuiteMetric, "revision" | "path" | "origin">;
@@ -69,8 +73,31 @@ function revisionOf(metric: string, run: MeasuredRun): number | undefined {
 /** Among several faults, the order of the intervals can differ from run to run, and a series must not depend on it. */
 function mayPrecedeFault(metric: string, { plan, samples: { stretches = [] } }: MeasuredRun): boolean {
   const index = stretches.findIndex(({ name }) => name === splitMetricName(metric)?.where);
-  if (index < 0 || plan.faults.length === 0) return false;
-  return healsSeveralTimes(plan) || stretches.slice(0, index + 1).every(({ faults }) => faults.length === 0);
+  const interval = stretches[index];
+  if (interval === undefined) return false;
+  const positionOf = (phase: string): number => plan.phases.findIndex(({ name }) => name === phase);
+  if (plan.faults.every(({ phase }) => positionOf(phase) < positionOf(interval.phase))) return false;
+  if (mayFaultsMeet(plan)) return true;
+  const isFollowed =
+    interval.occurrences !== undefined || stretches.slice(index).some(({ faults }) => faults.length > 0);
+  return interval.faults.length === 0 && isFollowed;
+}
+
+/** Whether a fault may begin during another, or just after it. Otherwise they come in the plan's order. */
+function mayFaultsMeet({ phases, faults }: Plan): boolean {
+  if (faults.some(({ fault }) => fault.kind === "nemesis")) return true;
+  if (faults.length > 1 && faults.some(({ after, everyMs }) => (after ?? everyMs) !== undefined)) return true;
+  const spans = faults
+    .map(({ phase, atMs, durationMs }) => {
+      const earlier = phases.slice(
+        0,
+        phases.findIndex(({ name }) => name === phase),
+      );
+      const startMs = sum(earlier.map((one) => one.durationMs)) + atMs;
+      return { startMs, endMs: startMs + durationMs };
+    })
+    .sort((a, b) => a.startMs - b.startMs);
+  return spans.some(({ endMs }, i) => (spans[i + 1]?.startMs ?? Infinity) < endMs + FAULTS_APART_MS);
 }
 
 function countsFromHeals(metric: string): boolean {

@@ -104,23 +104,30 @@ test("an outage starts a new series only in a plan with an idle step", () => {
   assert.equal(revisionWith({ ratePerSecond: 50, to: 100, steps: 2 }), undefined);
 });
 
-test("an outage starts a new series in an interval that a fault may follow", () => {
+test("an outage starts a new series only in an interval that a fault may end", () => {
   const [pause] = FAULTS.faults;
-  const stretches = [
-    { name: "steady", faults: [] },
-    { name: "cut", faults: ["cut"] },
-    { name: "after-cut", faults: [] },
-  ];
-  const revisionsWith = (...faults: object[]) => {
+  const revisedWith = (faults: readonly object[], names: readonly string[], more: object = {}) => {
     const { plan, samples } = runOf(EMBEDDED, { faults });
-    const run = { plan, samples: { ...samples, stretches } };
-    return ["steady", "cut", "after-cut", "healthy", "run"].map(
-      (where) => methodOf(`put.${where}.outage`, run).revision ?? 1,
+    const intervalOf = (name: string) => ({ name, phase: "steady", faults: name.length === 1 ? [name] : [], ...more });
+    const stretches = [
+      { name: "steady", phase: "steady", faults: [] },
+      ...names.map(intervalOf),
+      { name: "peak", phase: "peak", faults: [] },
+    ];
+    return [...stretches.map(({ name }) => name), "healthy", "run"].filter(
+      (where) => methodOf(`put.${where}.outage`, { plan, samples: { ...samples, stretches } }).revision === 3,
     );
   };
-  assert.deepEqual(revisionsWith(), [1, 1, 1, 1, 1]);
-  assert.deepEqual(revisionsWith(pause), [3, 1, 1, 1, 1]);
-  assert.deepEqual(revisionsWith({ ...pause, every: "2s" }), [3, 3, 3, 1, 1]);
+  const [one, two] = [
+    ["a", "after-a"],
+    ["a", "after-a", "b", "after-b"],
+  ];
+  assert.deepEqual(revisedWith([], []), []);
+  assert.deepEqual(revisedWith([pause], one), ["steady"]);
+  assert.deepEqual(revisedWith([{ ...pause, every: "2s" }], one, { occurrences: 2 }), ["steady", "after-a"]);
+  assert.deepEqual(revisedWith([pause, { ...pause, at: "3s" }], two), ["steady", "after-a"]);
+  for (const second of [{ at: "2s" }, { at: "0s", after: "leader-change" }])
+    assert.deepEqual(revisedWith([pause, { ...pause, ...second }], two), ["steady", ...two]);
 });
 
 test("recovery and catch-up start a new series only in a plan with several heals", () => {
