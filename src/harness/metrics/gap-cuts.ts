@@ -1,6 +1,6 @@
 /** Decides how much of a gap between two successes counts in intervals that a further fault follows. */
 import { partitionPoint } from "../../base/partition-point.ts";
-import { longWaitNs } from "../model/long-wait.ts";
+import { LONG_WAIT_MIN_NS, longWaitNs } from "../model/long-wait.ts";
 import type { Interval, Span } from "./intervals.ts";
 import type { Division } from "./periods.ts";
 
@@ -17,6 +17,14 @@ export function gapBefore(gap: Gap, endNs: number): Gap {
   const { startNs, failedNs = Infinity, waitingSinceNs = Infinity } = gap;
   const hasWaitedLong = endNs - Math.max(startNs, waitingSinceNs) >= longWaitNs(endNs - startNs);
   return { ...gap, endNs, isIdle: gap.isIdle || (failedNs > endNs && !hasWaitedLong) };
+}
+
+/**
+ * Whether the part of a gap before a fault shows that the outage is not only that fault's. One failure does not: a
+ * member that an earlier fault has disabled refuses requests between any two successes of the others.
+ */
+export function isUnderWay({ isIdle, startNs, endNs }: Gap): boolean {
+  return !isIdle && endNs - startNs >= LONG_WAIT_MIN_NS;
 }
 
 /** The first injection at or after the instant; Infinity if there is none. */
@@ -46,15 +54,6 @@ export class GapCuts {
     return longest ?? gap;
   }
 
-  /**
-   * Whether the intervals share the doubt about an outage that was cut short. Those of a fault do even if they end at a
-   * further fault, provided that the outage had begun by then: the store may never have recovered from the first.
-   */
-  sharesDoubt(gap: Gap): boolean {
-    const part = this.partOf(gap);
-    return part === gap || (!part.isIdle && this.#overlapping(part).some(({ faults }) => faults.length > 0));
-  }
-
   /** The latest first. */
   *#overlapping({ startNs, endNs }: Span): Generator<Interval> {
     for (let i = partitionPoint(this.#intervals, (one) => one.startNs < endNs) - 1; i >= 0; i--) {
@@ -65,8 +64,9 @@ export class GapCuts {
   }
 
   /**
-   * A gap counts only up to the next fault if the interval ends at that fault, or if the gap was idle until then. The
-   * second case is that of a fault that is planned for the start of the next phase, and comes a moment after it.
+   * A gap counts only up to the next fault, which may also come a moment after the interval, at the start of the next
+   * phase. An outage that was under way by then is cut only in an interval without faults that ends at that fault.
+   * Otherwise a further fault, even a mere delay, would let a store pass that never gets over the first.
    */
   #partIn(gap: Gap, interval: Interval): Gap {
     const division = this.#division;
@@ -74,6 +74,6 @@ export class GapCuts {
     if (faultNs >= gap.endNs) return gap;
     const before = gapBefore(gap, faultNs);
     const endsAtFault = division.intervals[division.latestAt(faultNs - 1)]?.startNs === interval.startNs;
-    return endsAtFault || (before.isIdle && !gap.isIdle) ? before : gap;
+    return isUnderWay(before) && (interval.faults.length > 0 || !endsAtFault) ? gap : before;
   }
 }

@@ -220,7 +220,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     ...EPISODE,
     label: "outage",
     definition:
-      "The longest time in which none of the subject's requests succeeded, and one failed, was dropped or waited long. A success through any member ends it, unless the subject names a member or a site. It counts in full in every interval that it overlaps, but an interval that ends at a fault counts only the part before that fault. Phases without such requests and idle steps of a ramp do not count, but the wait for a restore does. Open loops only.",
+      "The longest time in which none of the subject's requests succeeded, and one failed, was dropped or waited long. A success through any member ends it, unless the subject names a member or a site. It counts in full in every interval that it overlaps, but an interval that ends at a fault counts only the part before that fault. A fault's own interval keeps all of an outage that was already under way. Phases without such requests and idle steps of a ramp do not count, but the wait for a restore does. Open loops only.",
     revision: 2,
     // Leaving out idle steps has changed no outage of a plan that has none.
     isRevisedFor: ({ phases }) => phases.some((phase) => scheduledTime(phase, 0) !== null),

@@ -9,7 +9,7 @@ import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../model/ope
 import type { Phase } from "../model/plan.ts";
 import type { Outage, OutageSubject, RequestOutages } from "../model/samples.ts";
 import { HEALING_NS } from "../model/sides.ts";
-import { type Gap, GapCuts, gapBefore, nextInjectionNs } from "./gap-cuts.ts";
+import { type Gap, GapCuts, gapBefore, isUnderWay, nextInjectionNs } from "./gap-cuts.ts";
 import { type Interval, isWithin, lengthOf, type Span } from "./intervals.ts";
 import type { Division, LoadedTime } from "./periods.ts";
 import { SpanIndex } from "./span-index.ts";
@@ -211,7 +211,7 @@ export class Acknowledgements {
       this.#classesOf(subject).flatMap(({ lastFailed }) => lastFailed),
       this.#members.size,
     );
-    const isUnended = unended !== null && wanted.overlaps(unended) && (cuts?.sharesDoubt(unended) ?? true);
+    const isUnended = unended !== null && wanted.overlaps(unended) && (cuts?.partOf(unended) ?? unended) === unended;
     return { outage: longest.endNs === 0 ? null : longest, idleNs, isUnended };
   }
 
@@ -226,7 +226,7 @@ export class Acknowledgements {
       const parts = [...gaps.near(wanted.spans)]
         .flatMap((gap) => sending.partsIn(gap).map((part) => ({ ...gap, ...part })))
         .filter((part) => wanted.overlaps(part) && part.endNs > part.startNs)
-        .map((whole) => ({ ...cuts.partOf(whole), whole }))
+        .map((part) => cuts.partOf(part))
         .sort((a, b) => lengthOf([b]) - lengthOf([a]));
       if (parts.length === 0) return [];
       const outage = parts.find(({ isIdle }) => !isIdle);
@@ -234,7 +234,7 @@ export class Acknowledgements {
         subject,
         outageNs: outage === undefined ? 0 : lengthOf([outage]),
         idleNs: lengthOf(parts.filter(({ isIdle }) => isIdle).slice(0, 1)),
-        isUntilHeal: outage !== undefined && lastsUntilHeal(outage.whole, sending) && cuts.sharesDoubt(outage.whole),
+        isUntilHeal: outage !== undefined && lastsUntilHeal(outage, sending),
         isUnended: false,
       };
     });
@@ -410,10 +410,13 @@ class Gaps {
       this.#others.push(gap);
       return false;
     }
-    this.#keepLonger(`${groups[from]} ${groups[to]}`, gap, (one) => one);
     const faultNsOf = ({ startNs }: Gap): number => nextInjectionNs(division, startNs + 1);
-    if (faultNsOf(gap) < gap.endNs)
-      this.#keepLonger(`${groups[from]} before a fault`, gap, (one) => gapBefore(one, faultNsOf(one)));
+    const beforeFault = (one: Gap): Gap => gapBefore(one, faultNsOf(one));
+    const meetsFault = faultNsOf(gap) < gap.endNs;
+    // A gap that is cut at the fault must not displace one that counts in full.
+    const kind = `${groups[from]} ${groups[to]} ${meetsFault && isUnderWay(beforeFault(gap))}`;
+    this.#keepLonger(kind, gap, (one) => one);
+    if (meetsFault) this.#keepLonger(`${groups[from]} before a fault`, gap, beforeFault);
     return true;
   }
 

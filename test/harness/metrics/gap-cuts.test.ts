@@ -69,6 +69,23 @@ test("a fault's interval ends at a further fault, on each side too, but keeps wh
   ]);
 });
 
+test("a further fault does not shorten the outage that an earlier one has caused", () => {
+  const slow = fault("slow", 10.5, 25, { members: ["n3"] }, { onlyDelays: true });
+  const script = { events: [...KILL, ...slow], serve: during([10, 17, "timeout"]) };
+  assert.deepEqual(resultsOf(script, "put.steady", "put.kill", "put@others.kill"), [
+    "met 0.0",
+    "missed 7.0",
+    "missed 7.0",
+  ]);
+});
+
+test("a member that refuses requests does not give its fault the outage of a further one", () => {
+  const events = [...fault("down", 5, 20, { members: ["n3"] }), ...KILL];
+  const serve = (member: string, at: number) =>
+    member === "n3" && at >= 5 ? "error" : during([10, 13, "error"])("", at);
+  assert.deepEqual(resultsOf({ events, serve }, "put.down", "put.down+kill"), ["met 0.1", "missed 3.1"]);
+});
+
 test("an interval that ends a moment before a fault does not get that fault's outage", () => {
   const events = [...fault("first", 5, 9.99, { members: ["n3"] }), ...KILL];
   assert.deepEqual(resultsOf({ events, serve: during([10, 13, "error"]) }, "put.first"), ["met 0.0"]);
@@ -78,4 +95,13 @@ test("between the occurrences of a fault, the longest part before one counts, al
   const events = [5, 12, 20].flatMap((at) => fault("kill", at, at + 3, { members: ["n1"] }));
   const serve = during([11.8, 13.9, "error"], [18.8, 20.1, "error"]);
   assert.deepEqual(resultsOf({ events, serve }, "put.after-kill"), ["missed 1.2"]);
+});
+
+test("among the occurrences of overlapping faults, a longer gap that is cut hides no outage that counts in full", () => {
+  const events = [2, 11, 20].flatMap((at) => [
+    ...fault("slow", at, at + 7, { members: ["n3"] }, { onlyDelays: true }),
+    ...fault("kill", at + 2, at + 6, { members: ["n1"] }),
+  ]);
+  const serve = during([4, 6, "error"], [12.7, 14.3, "error"], [21.5, 22.2, "error"]);
+  assert.deepEqual(resultsOf({ events, serve }, "put.slow"), ["missed 1.6"]);
 });

@@ -276,9 +276,9 @@ slowTest("a hit member's outage goes on through later faults, even if their memb
   ];
   for (const later of laterFaults) {
     const run = measure([...ONCE, later]);
-    assertValues(run, { "put@hit.cut.outage": 3 * SECOND, "put@hit.run.outage": 8 * SECOND });
-    const texts = ["put@hit.run.outage < 5s", "put@hit.cut.outage < 2s", "put@hit.cut.outage < 10s"];
-    assert.deepEqual(verdictsOf(run, texts), ["missed", "missed", "inconclusive"]);
+    assertValues(run, { "put@hit.cut.outage": 8 * SECOND, "put@hit.run.outage": 8 * SECOND });
+    const texts = ["put@hit.cut.outage < 5s", "put@hit.cut.outage < 10s"];
+    assert.deepEqual(verdictsOf(run, texts), ["missed", "inconclusive"]);
   }
 });
 

@@ -59,8 +59,8 @@ export function serviceLevelsOf(run: Samples, plan: Pick<Plan, "clients" | "keys
 }
 
 /**
- * The names of the outages that belong to the next interval's fault. An outage begins with the last success, which is
- * by chance just before or just after the fault does, and it counts in full in every interval that it overlaps.
+ * The names of the outages that the next interval has too, with a further fault. They are compared only there, because
+ * it is a matter of chance whether one was under way when that fault began.
  */
 function inheritedOutages(scopes: readonly Scope[], stretches: NonNullable<Samples["stretches"]>): ReadonlySet<string> {
   const pooled = scopes.filter(({ side, place, outage }) => side === undefined && place === undefined && outage);
