@@ -238,6 +238,8 @@ export class ApplyLoop {
     this.#applied = applied;
     this.#isHeld = false;
     released();
+    // The store asks for steps as soon as it is loaded. One that came while the v2 keys were loading has given up.
+    this.#removeCompacted();
     if (!this.#isRunning) this.#run();
     this.#options.listener.progressed();
   }
