@@ -2,12 +2,14 @@
  * The types of the deterministic simulator; start reading here. A seed determines a Scenario, and running that always
  * gives the same SeedResult:
  *
- *   seed -> Scenario     plain data: cluster, load and fault schedule            scenario.ts, edit.ts
+ *   seed -> Scenario     plain data: cluster, load and fault schedule            scenario.ts, episodes.ts, edit.ts
  *        -> Simulation   machines, network, disks and clients on one scheduler   simulation.ts
  *        -> World        shared state: time, PRNGs, trace, first failure         world/
  *        -> network      a model of messages, or the peer transport over TCP     world/, transport/
+ *        -> aims         faults and clients that wait for a member's transition  situations.ts, world/aim.ts
  *        -> clients      writes, reads, watches, leases, compaction, membership  clients/
  *        -> checkers     invariants after every event, checks of responses       checkers/
+ *        -> Recovery     liveness, whenever the faults rest                      recovery.ts
  *        -> SeedResult   counts, coverage, and the failure if there is one
  *
  * Machines are numbered from 0 and named n1, n2, ... Simulated time is in whole microseconds since the start.
@@ -15,16 +17,45 @@
 
 import type { Knobs } from "../etcd/knobs.ts";
 import type { Change, Message, Retention } from "../etcd/model.ts";
+import type { ClusterService } from "../etcd/service/cluster.ts";
 import type { KvService } from "../etcd/service/kv.ts";
 import type { LeaseService } from "../etcd/service/lease.ts";
 import type { ClientRequests } from "../etcd/service/mutation-hooks.ts";
 import type { DoubtCause } from "../harness/model/doubts.ts";
+import type { Transition } from "./situations.ts";
 import type { TransportPlan } from "./transport/plan.ts";
 
-/** A machine number, or the leader at the time the fault begins. Without a leader, the fault is skipped. */
-export type Target = number | "leader";
+/**
+ * A machine number, or a role at the time the fault begins: the leader, any other member, the voter with the highest
+ * number, or in an aim the subject or the peer of its transition. If no machine has that role, the fault is skipped.
+ */
+export type Target = number | "leader" | "follower" | "last voter" | "subject" | "peer";
+
+/** What a burst of requests consists of. A mixed one also renews leases, compacts the store and changes watches. */
+export type Burst = "writes" | "reads" | "mixed" | "short lease";
+
+/** For as long as it lasts, an aim waits for members to reach a transition, and injects its strikes there. */
+export interface Aim {
+  readonly kind: "aim";
+  readonly at: Transition;
+  readonly strikes: readonly StrikeFault[];
+  /** Probability that it strikes when the transition is reached, and the number of times that it does so at most. */
+  readonly probability: number;
+  readonly times: number;
+  /** Mean delay between the transition and the strikes. */
+  readonly delayMs: number;
+  /** How long the strikes last; null until those on the next subject. They end with the aim at the latest. */
+  readonly lastsMs: number | null;
+}
 
 export type SimFault =
+  | StrikeFault
+  | Aim
+  /** Ends all faults, and delays the later ones until the cluster has recovered, perhaps with one member cut off. */
+  | { readonly kind: "respite"; readonly isolated: Target | null };
+
+/** A fault that takes effect at once. */
+export type StrikeFault =
   /** A partition: messages on the directed `links` (from, to) are dropped, or with `holds` delayed until it ends. */
   | {
       readonly kind: "cut";
@@ -35,15 +66,26 @@ export type SimFault =
       readonly holds: boolean;
     }
   /** Transfers leadership from the current leader to `target`. */
-  | { readonly kind: "transfer"; readonly target: number }
+  | { readonly kind: "transfer"; readonly target: Target }
   /** Requests a membership change. With `leader`, a remove or update concerns the current leader. */
-  | { readonly kind: "membership"; readonly change: Change["kind"]; readonly leader: boolean }
-  /** Partitions the current leader from its peers, in one direction or both. */
-  | { readonly kind: "isolate-leader"; readonly direction: "both" | "in" | "out"; readonly holds: boolean }
-  /**
-   * Isolates, pauses or kills every new leader soon after its election, which produces divergent logs and many terms.
-   */
-  | { readonly kind: "hunt-leaders" }
+  | {
+      readonly kind: "membership";
+      readonly change: Change["kind"];
+      readonly leader: boolean;
+      /** The member that gets the request. Default: any. */
+      readonly via?: Target;
+    }
+  /** Partitions one member from its peers, in one direction or both. */
+  | {
+      readonly kind: "isolate";
+      readonly target: Target;
+      readonly direction: "both" | "in" | "out";
+      readonly holds: boolean;
+    }
+  /** Clients send a few requests to one member. */
+  | { readonly kind: "burst"; readonly target: Target; readonly of: Burst }
+  /** A member gets some of its earlier messages again. */
+  | { readonly kind: "replay"; readonly target: Target }
   /**
    * `kill` keeps unsynced writes. `power` loses a random subset of them. `mid-sync` is a power loss during a sync.
    * `stop` is a graceful shutdown.
@@ -72,14 +114,14 @@ export type LostKind = Exclude<Message["kind"], "append"> | "entries" | "empty-a
 export type FaultKind = SimFault["kind"];
 
 /** The fault kinds that are chosen from the seed's main random stream. */
-export type ShuffledKind = Exclude<FaultKind, "compact-log">;
+export type ShuffledKind = Exclude<FaultKind, "compact-log" | "aim" | "respite" | "burst">;
 
 export const SHUFFLED_KINDS: readonly ShuffledKind[] = [
   "cut",
-  "isolate-leader",
+  "isolate",
   "transfer",
   "membership",
-  "hunt-leaders",
+  "replay",
   "crash",
   "blackout",
   "pause",
@@ -117,6 +159,8 @@ export interface NetworkPlan {
 export interface LimitsPlan {
   readonly appendBytes: number;
   readonly windowAppends: number;
+  /** With a small value, a leader refuses proposals. Default: the production limit. */
+  readonly uncommittedBytes?: number;
 }
 
 /** Raft log compaction outside of faults. The values are usually small, so that followers often need snapshots. */
@@ -131,6 +175,10 @@ export interface DiskPlan {
   readonly writeMs: number;
   readonly syncMs: number;
   readonly segmentMaxBytes: number;
+  /** Mean time until a commit of the store is visible. Default: at once. */
+  readonly visibleMs?: number;
+  /** Changes per commit. With few, a slow commit holds up the apply loop. Default: the production limit. */
+  readonly commitOperations?: number;
 }
 
 /** Relative weights of the operations; 0 disables one. */
@@ -156,6 +204,8 @@ export interface LoadPlan {
   readonly mix: OperationMix;
   readonly valueMaxBytes: number;
   readonly watchersPerMember: number;
+  /** Interval between progress notifications to idle watches. Default: longer than a run. */
+  readonly progressMs?: number;
 }
 
 /** Relative weights of the lease operations; 0 disables one. */
@@ -220,6 +270,8 @@ export interface Scenario {
   readonly members: number;
   /** Number of machines that may join later. */
   readonly spares: number;
+  /** Default: no limit. */
+  readonly learnersMax?: number;
   readonly heartbeatMs: number;
   readonly electionMs: number;
   /** The rate of each machine's monotonic clock; 1 is true time. */
@@ -242,7 +294,7 @@ export interface Scenario {
   readonly faults: readonly PlannedFault[];
   /** When all faults end and the network becomes reliable. */
   readonly healMs: number;
-  /** Liveness bound: within this time after healing, every member must serve and every voter acknowledge a write. */
+  /** Liveness bound: the cluster must recover within this time, in a respite and after healing (recovery.ts). */
   readonly liveWithinMs: number;
   /** The simulation runs at least until this time. */
   readonly endMs: number;
@@ -252,7 +304,8 @@ export interface Scenario {
 export interface MemberApi {
   readonly kv: ClientRequests;
   readonly leases: Pick<LeaseService, "grant" | "revoke" | "keepAlive" | "timeToLive">;
-  readonly maintenance: Pick<KvService, "hashKv">;
+  readonly maintenance: Pick<KvService, "hashKv" | "members" | "defragment">;
+  readonly cluster: ClusterService;
 }
 
 /**
@@ -271,6 +324,9 @@ export type FailureKind =
   | "went back"
   | "changes overlap"
   | "stale transfer"
+  | "false message"
+  | "disruption"
+  | "applied twice"
   | "restart"
   | "state differs from the twin"
   | "answer differs from the twin"
@@ -287,6 +343,9 @@ const FAILURE_LABELS: Partial<Record<FailureKind, string>> = {
   "went back": "monotonicity violation",
   "changes overlap": "overlapping configuration changes",
   "stale transfer": "leadership transfer to a stale follower",
+  "false message": "message ahead of the disk or the log",
+  disruption: "needless disruption of the quorum",
+  "applied twice": "request committed twice",
   restart: "incorrect recovery",
   "state differs from the twin": "state differs from the reference model",
   "answer differs from the twin": "response differs from the reference model",

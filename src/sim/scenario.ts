@@ -6,10 +6,9 @@
 import { namedPrng } from "../base/named-prng.ts";
 import { Prng } from "../base/prng.ts";
 import { tinyKnobs } from "../etcd/knobs.ts";
-import type { Change } from "../etcd/model.ts";
+import { CHANGES, episodesOf } from "./episodes.ts";
 import {
   type DiskPlan,
-  type FaultKind,
   type HistoryPlan,
   type LeasePlan,
   type LoadPlan,
@@ -29,10 +28,13 @@ import { withTransportStories } from "./transport/stories.ts";
 const FIRST_FAULT_MS = 1_000;
 const HEAL_MS = 42_000;
 const LIVE_WITHIN_MS = 15_000;
-const END_MS = 60_000;
+/** The number of faults at random times: in the seeds that have only those, and in those with episodes. */
 const FAULTS_MAX = 24;
-/** Faults that need a longer duration to have an effect. */
-const LASTING: ReadonlySet<FaultKind> = new Set(["hunt-leaders", "picky-loss"]);
+const FAULTS_BESIDE_EPISODES_MAX = 7;
+const EPISODES_SHARE = 0.9;
+/** An earlier respite would cut short the story in transport/stories.ts with which such a seed may begin. */
+const AFTER_UNKNOWN_LEADER_MS = 9_000;
+/** The loss of one kind of message needs this long to have an effect. */
 const LASTING_MEAN_MS = 8_000;
 /**
  * The message kinds that a `picky-loss` fault may drop. The most disruptive are listed twice, to be picked more often.
@@ -55,24 +57,16 @@ const LOG_COMPACTIONS_MAX = 8;
 /** A log compaction may start this long before the fault that it is meant to overlap. */
 const LEAD_MS = 100;
 const SPARES_MAX = 3;
-/**
- * The membership changes to pick from, weighted by repetition. Adds and promotions are the most frequent, since the
- * other changes build on them.
- */
-const CHANGES: readonly Change["kind"][] = [
-  ...(["add-voter", "add-voter", "add-learner", "add-learner"] as const),
-  ...(["promote", "promote", "promote", "remove", "remove", "update"] as const),
-];
 /** Maximum clock drift. A clock that drifts more counts as broken. */
 const DRIFT_MAX = 0.1;
 
 /** The operation rates to pick from. They apply to a healthy cluster; outages lower the actual rate. */
-const OPERATIONS_PER_SECOND: readonly number[] = [11, 14, 18];
+const OPERATIONS_PER_SECOND: readonly number[] = [5, 8, 14];
 
-const MEMBERS: readonly number[] = [3, 3, 3, 3, 3, 3, 5, 5, 5, 1];
+const MEMBERS: readonly number[] = [...Array<number>(12).fill(3), 5, 5, 5, 5, 5, 4, 2, 1];
 const TIMES: readonly { readonly heartbeatMs: number; readonly electionMs: number }[] = [
   { heartbeatMs: 100, electionMs: 1000 },
-  { heartbeatMs: 100, electionMs: 1000 },
+  { heartbeatMs: 100, electionMs: 500 },
   { heartbeatMs: 50, electionMs: 500 },
   { heartbeatMs: 100, electionMs: 500 },
 ];
@@ -83,12 +77,14 @@ export function scenarioOf(seed: number): Scenario {
   const isOn = (): boolean => rng.float() < 0.5;
   const drifts = isOn();
   const kinds = kindsOf(rng);
-  const spares = kinds.includes("membership") ? 1 + rng.below(SPARES_MAX) : 0;
+  const spares = kinds.includes("membership") ? 2 + rng.below(SPARES_MAX - 1) : 0;
+  const hasEpisodes = rng.float() < EPISODES_SHARE;
   const machines = members + spares;
   const scenario: Omit<Scenario, "transport"> = {
     seed,
     members,
     spares,
+    ...(rng.float() < 0.3 && { learnersMax: 1 }),
     ...rng.pick(TIMES),
     clockRates: Array.from({ length: machines }, () => {
       const rate = 1 + (2 * rng.float() - 1) * DRIFT_MAX;
@@ -99,6 +95,7 @@ export function scenarioOf(seed: number): Scenario {
     limits: {
       appendBytes: rng.pick([1, 200, 4 * 1024, 512 * 1024]),
       windowAppends: rng.pick([1, 4, 64]),
+      ...(rng.float() < 0.25 && { uncommittedBytes: rng.pick([300, 4_000]) }),
     },
     logCompaction: {
       snapshotCount: rng.pick([3, 20, 100, 100_000]),
@@ -107,28 +104,37 @@ export function scenarioOf(seed: number): Scenario {
     },
     snapshotPieces: rng.pick([1, 3, 20]),
     load: loadOf(rng, members),
-    faults: faultsOf(rng, kinds, machines),
+    faults: faultsOf(
+      rng,
+      kinds,
+      machines,
+      hasEpisodes ? rng.below(FAULTS_BESIDE_EPISODES_MAX) : 4 + rng.below(FAULTS_MAX - 4),
+    ),
     leases: leasesOf(rng, namedPrng(seed, "checkpoints")),
     history: historyOf(rng, namedPrng(seed, "retention")),
     slices: slicesOf(namedPrng(seed, "slices")),
     healMs: HEAL_MS,
     liveWithinMs: LIVE_WITHIN_MS,
-    endMs: END_MS,
+    endMs: HEAL_MS,
   };
-  const faults = scenario.leases === null || !isOn() ? scenario.faults : withLeaderPause(scenario.faults, rng);
   const transport = transportOf(namedPrng(seed, "transport"), members, scenario.load.valueMaxBytes);
+  const episodesFromMs = transport !== null && spares > 0 ? AFTER_UNKNOWN_LEADER_MS : 2 * scenario.electionMs;
+  const pauses = scenario.leases !== null && isOn() ? [leaderPause(rng)] : [];
+  const episodes = hasEpisodes ? episodesOf(namedPrng(seed, "episodes"), scenario, episodesFromMs, HEAL_MS) : [];
+  const faults = [...scenario.faults, ...pauses, ...episodes]
+    .sort((a, b) => a.atMs - b.atMs)
+    .map((fault, number): PlannedFault => ({ ...fault, number }));
   const all = transport
     ? withTransportStories(faults, namedPrng(seed, "transport stories"), scenario, transport)
     : faults;
   return { ...scenario, transport, faults: withLogCompactions(all, namedPrng(seed, "log cuts"), machines) };
 }
 
-/** Adds a pause of the leader that outlasts the short leases' TTL, the classic hazard for lease expiry. */
-function withLeaderPause(faults: readonly PlannedFault[], rng: Prng): readonly PlannedFault[] {
+/** A pause of the leader that outlasts the short leases' TTL, the classic hazard for lease expiry. */
+function leaderPause(rng: Prng): Omit<PlannedFault, "number"> {
   const atMs = FIRST_FAULT_MS + rng.below(HEAL_MS - FIRST_FAULT_MS - LEADER_PAUSE_MAX_MS);
   const durationMs = LEADER_PAUSE_MAX_MS / 2 + rng.below(LEADER_PAUSE_MAX_MS / 2);
-  const pause: PlannedFault = { number: 0, atMs, durationMs, fault: { kind: "pause", target: "leader" } };
-  return [...faults, pause].sort((a, b) => a.atMs - b.atMs).map((fault, number) => ({ ...fault, number }));
+  return { atMs, durationMs, fault: { kind: "pause", target: "leader" } };
 }
 
 /**
@@ -136,7 +142,7 @@ function withLeaderPause(faults: readonly PlannedFault[], rng: Prng): readonly P
  * separate random stream, so they leave the rest of a seed's scenario unchanged.
  */
 function withLogCompactions(faults: readonly PlannedFault[], rng: Prng, machines: number): readonly PlannedFault[] {
-  if (rng.float() < 0.5) return faults;
+  if (rng.float() < 0.5 || faults.length === 0) return faults;
   const compactions = Array.from({ length: 1 + rng.below(LOG_COMPACTIONS_MAX) }, (_, i): PlannedFault => {
     const target: Target = rng.float() < 0.6 ? "leader" : rng.below(machines);
     const fault: SimFault = { kind: "compact-log", target, catchUpEntries: rng.pick([0, 0, 1, 5]) };
@@ -168,7 +174,8 @@ function diskOf(rng: Prng): DiskPlan {
   return {
     writeMs: rng.pick([0.02, 0.2]),
     syncMs: rng.pick([0.3, 2, 10]),
-    segmentMaxBytes: rng.pick([4 * 1024, 32 * 1024, 64 * 1024 * 1024]),
+    segmentMaxBytes: rng.pick([4 * 1024, 4 * 1024, 32 * 1024, 64 * 1024 * 1024]),
+    ...(rng.float() < 0.5 && { visibleMs: rng.pick([1, 30]), ...(rng.float() < 0.5 && { commitOperations: 2 }) }),
   };
 }
 
@@ -189,7 +196,8 @@ function loadOf(rng: Prng, members: number): LoadPlan {
       multi: rng.float() < 0.3 ? 1 : 0,
     },
     valueMaxBytes: rng.pick([16, 200, 3_000]),
-    watchersPerMember: rng.pick([0, 1, 1, 2]),
+    watchersPerMember: rng.pick([0, 1, 1, 1, 1, 1, 2]),
+    ...(rng.float() < 0.5 && { progressMs: rng.pick([300, 1_000]) }),
   };
 }
 
@@ -240,12 +248,12 @@ function kindsOf(rng: Prng): readonly ShuffledKind[] {
   return kinds.length > 0 ? kinds : [rng.pick(SHUFFLED_KINDS)];
 }
 
-function faultsOf(rng: Prng, kinds: readonly ShuffledKind[], machines: number): readonly PlannedFault[] {
+function faultsOf(rng: Prng, kinds: readonly ShuffledKind[], machines: number, count: number): readonly PlannedFault[] {
   const faults: Omit<PlannedFault, "number">[] = [];
-  for (let count = 4 + rng.below(FAULTS_MAX - 4); count > 0; count--) {
+  while (faults.length < count) {
     const fault = faultOf(rng.pick(kinds), rng, machines);
     const atMs = FIRST_FAULT_MS + rng.below(HEAL_MS - FIRST_FAULT_MS - 1_000);
-    const meanMs = LASTING.has(fault.kind) ? LASTING_MEAN_MS : rng.pick([300, 3_000]);
+    const meanMs = fault.kind === "picky-loss" ? LASTING_MEAN_MS : rng.pick([300, 3_000]);
     const durationMs = Math.round(Math.min(50 + rng.exponential(meanMs), HEAL_MS - atMs));
     faults.push({ atMs, durationMs, fault });
   }
@@ -258,8 +266,8 @@ function faultOf(kind: ShuffledKind, rng: Prng, machines: number): SimFault {
   switch (kind) {
     case "cut":
       return cutOf(rng, machines, holds);
-    case "isolate-leader":
-      return { kind, direction: rng.pick(["both", "both", "in", "out"]), holds };
+    case "isolate":
+      return { kind, target: "leader", direction: rng.pick(["both", "both", "in", "out"]), holds };
     case "transfer":
       return { kind, target: rng.below(machines) };
     case "membership":
@@ -269,9 +277,9 @@ function faultOf(kind: ShuffledKind, rng: Prng, machines: number): SimFault {
     case "slow-disk":
       return { kind, target, factor: rng.pick([10, 100, 1000]) };
     case "blackout":
-    case "hunt-leaders":
       return { kind };
     case "pause":
+    case "replay":
     case "full-disk":
     case "failed-sync":
       return { kind, target };

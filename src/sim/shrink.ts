@@ -57,8 +57,7 @@ class Shrinker {
     await this.#endEarlier();
     await this.#fewerFaults();
     for (const word of EDIT_FLAGS) await this.#try({ ...this.#edit, [word]: true });
-    // Keep at least one client per member, or the liveness check would fail for lack of writes.
-    for (let { members: clients } = this.#scenario; clients < this.#scenario.load.clients; clients *= 2)
+    for (let clients = 1; clients < this.#scenario.load.clients; clients *= 2)
       if (await this.#try({ ...this.#edit, clients })) break;
     // The simplified scenario may fail with fewer faults and in less time, so shrink both again.
     await this.#fewerFaults();

@@ -4,13 +4,16 @@ import dgram from "node:dgram";
 import fs from "node:fs";
 import net from "node:net";
 import { test } from "node:test";
-import { type Mutant, mutantOf } from "../../src/mutants/catalogue.ts";
+import { type Mutant, mutantOf, SIMULATED } from "../../src/mutants/catalogue.ts";
 import { applyEdit, EDIT_FLAGS, formatEdit, NO_EDIT, parseEdit } from "../../src/sim/edit.ts";
 import type { SeedResult } from "../../src/sim/model.ts";
 import { scenarioOf } from "../../src/sim/scenario.ts";
 import { shrink } from "../../src/sim/shrink.ts";
 import { simulate } from "../../src/sim/simulation.ts";
-import { sized } from "../support/nightly.ts";
+import { nightlyTest, sized } from "../support/nightly.ts";
+
+/** Most mutants are caught by one of the first three seeds, and the rarest by about one seed in ten. */
+const SEEDS_MAX = 100;
 
 async function traced(seed: number): Promise<{ readonly result: SeedResult; readonly trace: readonly string[] }> {
   const trace: string[] = [];
@@ -26,13 +29,13 @@ function named(name: string): Mutant {
   return mutantOf(name) ?? assert.fail(`there is a mutant ${name}`);
 }
 
-/** The result of the first seed, from `first` on, that catches the mutant. */
-async function caught(mutant: Mutant, first = 1): Promise<SeedResult> {
-  for (let seed = first; seed < first + 20; seed++) {
+/** The result of the first seed that catches the mutant. */
+async function caught(mutant: Mutant): Promise<SeedResult> {
+  for (let seed = 1; seed <= SEEDS_MAX; seed++) {
     const result = await simulate(scenarioOf(seed), mutant);
     if (result.failure !== null) return result;
   }
-  return assert.fail(`${mutant.name} was not caught by 20 seeds from ${first} on`);
+  return assert.fail(`${mutant.name} was not caught by ${SEEDS_MAX} seeds`);
 }
 
 test("the unmodified server passes every check", async () => {
@@ -40,7 +43,7 @@ test("the unmodified server passes every check", async () => {
     const result = await simulate(scenarioOf(seed));
     assert.equal(result.failure, null, explain(result));
     assert.deepEqual(result.undecided, [], `seed ${seed}`);
-    assert.ok(result.simulatedMs >= 60_000, `seed ${seed} lasted a minute`);
+    assert.ok(result.simulatedMs >= scenarioOf(seed).healMs, `seed ${seed} outlasted its faults`);
     const { ok, failed, unknown } = result.operations;
     assert.ok(ok + failed + unknown >= 300, `seed ${seed} had ${ok + failed + unknown} operations`);
   }
@@ -123,29 +126,27 @@ test("mutants are caught with the expected kind of failure", async () => {
   }
 });
 
-/**
- * Each mutation of the Raft core, with a seed that catches it. The search continues from that seed if the server's
- * behaviour has shifted; `npm run program -- bench/mutants` finds new ones. commit-earlier-terms needs a sequence of
- * events that is too rare to hit at random, so test/etcd/raft/scenarios scripts it (figure 8 of the Raft paper).
- * read-unconfirmed is nearly as rare, and has a scenario in stories.thorough.test.ts.
- */
-const RAFT_MUTANT_SEEDS = {
-  "vote-twice": 17,
-  "ignore-log": 1,
-  "learner-votes": 24,
-  "unmatched-append": 1,
-  "truncate-always": 1,
-  "overlapping-changes": 100,
-  "stale-transfer": 6,
-  "forget-members": 11,
-};
+const RAFT_MUTANTS: readonly string[] = [
+  "vote-twice",
+  "ignore-log",
+  "learner-votes",
+  "unmatched-append",
+  "truncate-always",
+  "commit-earlier-terms",
+  "overlapping-changes",
+  "stale-transfer",
+  "forget-members",
+];
 
-// Each breaks a different invariant, so none can be left to the nightly run.
-for (const [name, first] of Object.entries(RAFT_MUTANT_SEEDS)) {
-  test(`a server that ${named(name).description} is caught`, async (t) => {
-    const { seed, failure } = await caught(named(name), first);
-    t.diagnostic(`seed ${seed}: ${failure?.kind}: ${failure?.text}`);
-  });
+for (const mutant of SIMULATED) {
+  // Each mutation of the Raft core breaks a different invariant, so none can be left to the nightly run.
+  (RAFT_MUTANTS.includes(mutant.name) ? test : nightlyTest)(
+    `a server that ${mutant.description} is caught`,
+    async (t) => {
+      const { seed, failure } = await caught(mutant);
+      t.diagnostic(`seed ${seed}: ${failure?.kind}: ${failure?.text}`);
+    },
+  );
 }
 
 test("an edit round-trips through its text form, and malformed text is rejected", () => {

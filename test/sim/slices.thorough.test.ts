@@ -5,22 +5,20 @@ import { WriteBuffer } from "../../src/etcd/backend/write-buffer.ts";
 import { KNOBS } from "../../src/etcd/knobs.ts";
 import { MvccStore } from "../../src/etcd/mvcc/store.ts";
 import { LiveWatchers } from "../../src/etcd/watch/live.ts";
-import { applyEdit, NO_EDIT } from "../../src/sim/edit.ts";
-import type { Scenario } from "../../src/sim/model.ts";
+import type { Scenario, SeedFailure } from "../../src/sim/model.ts";
 import { scenarioOf } from "../../src/sim/scenario.ts";
 import { simulate } from "../../src/sim/simulation.ts";
+import { quiet } from "./quiet.ts";
 
 const ONE_KEY = { keys: 1, bytes: 1024, scannedKeys: 2 };
 
 /** A short run whose only faults are the crashes between slices. */
-function sliced(): Scenario {
-  const scenario = applyEdit(scenarioOf(1), { ...NO_EDIT, faults: [], healMs: 10_000, calm: true, leaseless: true });
+function sliced(crashProbability = 0.02): Scenario {
   const knobs = { ...KNOBS, slice: ONE_KEY, fragmentBytes: 1 };
   return {
-    ...scenario,
+    ...quiet([]),
     endMs: 16_000,
-    load: { ...scenario.load, watchersPerMember: 1 },
-    slices: { knobs, pauseMs: 5, crashProbability: 0.02, everyMs: 300 },
+    slices: { knobs, pauseMs: 5, crashProbability, everyMs: 300 },
   };
 }
 
@@ -40,7 +38,9 @@ test("the unmodified server passes with crashes between slices", async () => {
 
 test("a server that shows readers an unfinished entry is caught", async (t) => {
   t.mock.method(MvccStore.prototype, "suspend", () => {});
-  const { failure } = await simulate(sliced());
+  // About every second run reads a key that the unfinished entry has yet to change.
+  let failure: SeedFailure | null = null;
+  for (let seed = 1; seed <= 20 && failure === null; seed++) ({ failure } = await simulate({ ...sliced(0), seed }));
   assert.equal(failure?.kind, "answer differs from the twin", failure?.text);
 });
 

@@ -5,48 +5,7 @@ import type { MutationHooks } from "../../src/etcd/service/mutation-hooks.ts";
 import { mutantOf } from "../../src/mutants/catalogue.ts";
 import type { LeaseMix, PlannedFault, Scenario, SeedResult, SimFault } from "../../src/sim/model.ts";
 import { simulate } from "../../src/sim/simulation.ts";
-
-/** Three members, a reliable network and a light load, so that only the given faults matter. */
-function quiet(faults: readonly PlannedFault[]): Scenario {
-  return {
-    seed: 1,
-    members: 3,
-    spares: 0,
-    heartbeatMs: 100,
-    electionMs: 1000,
-    clockRates: [1, 1, 1],
-    network: {
-      delayMs: 1,
-      lateProbability: 0,
-      lateMs: 0,
-      dropProbability: 0,
-      duplicateProbability: 0,
-      splitProbability: 0,
-      breakProbability: 0,
-    },
-    disk: { writeMs: 0.1, syncMs: 2, segmentMaxBytes: 64 * 1024 * 1024 },
-    logCompaction: { snapshotCount: 20, catchUpEntries: 5, commitMs: 100 },
-    snapshotPieces: 3,
-    limits: { appendBytes: 512 * 1024, windowAppends: 64 },
-    load: {
-      clients: 3,
-      thinkMs: 200,
-      deadlineMs: 3_000,
-      keys: 2,
-      mix: { put: 2, delete: 1, linearizable: 1, serializable: 1, cas: 1, multi: 0 },
-      valueMaxBytes: 16,
-      watchersPerMember: 1,
-    },
-    leases: null,
-    history: null,
-    slices: null,
-    transport: null,
-    faults,
-    healMs: 10_000,
-    liveWithinMs: 10_000,
-    endMs: 24_000,
-  };
-}
+import { quiet } from "./quiet.ts";
 
 async function survives(
   faults: readonly Omit<PlannedFault, "number">[],
@@ -102,11 +61,12 @@ test("a member that is partitioned during a log compaction catches up by snapsho
     return { atMs: 4_000, durationMs: 1_000, fault };
   });
   const changes = { logCompaction: { snapshotCount: 100_000, catchUpEntries: 50, commitMs: 100 } };
-  const without = await survives([{ atMs: 3_000, durationMs: 3_000, fault: cut }], changes);
+  const transfer = { atMs: 2_500, durationMs: 1, fault: { kind: "transfer", target: 0 } } as const;
+  const without = await survives([transfer, { atMs: 3_000, durationMs: 3_000, fault: cut }], changes);
   assert.equal(without.coverage["logs cut"], undefined);
   assert.equal(without.coverage["snapshots installed"], undefined);
   const { coverage, faults } = await survives(
-    [{ atMs: 3_000, durationMs: 3_000, fault: cut }, ...compactions],
+    [transfer, { atMs: 3_000, durationMs: 3_000, fault: cut }, ...compactions],
     changes,
   );
   assert.equal(faults["compact-log"], 2);
@@ -239,7 +199,12 @@ test("the final states are compared only after a lease checkpoint has reached ev
 test("a deposed leader that resumes behind a partition serves stale reads only if it skips the quorum", async () => {
   // A paused leader does not tick, so afterwards it believes for another election timeout that it leads.
   const faults: readonly PlannedFault[] = [
-    { number: 0, atMs: 4_000, durationMs: 5_500, fault: { kind: "isolate-leader", direction: "both", holds: false } },
+    {
+      number: 0,
+      atMs: 4_000,
+      durationMs: 5_500,
+      fault: { kind: "isolate", target: "leader", direction: "both", holds: false },
+    },
     { number: 1, atMs: 4_000, durationMs: 4_000, fault: { kind: "pause", target: "leader" } },
   ];
   const mix = { put: 1, delete: 0, linearizable: 3, serializable: 0, cas: 0, multi: 0 };

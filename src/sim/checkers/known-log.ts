@@ -4,7 +4,7 @@
  */
 import { equalBytes } from "../../base/bytes.ts";
 import type { LogIndex, Term } from "../../base/ids.ts";
-import type { Configuration, Entry, HardState, LogBase } from "../../etcd/model.ts";
+import type { ClusterMember, Configuration, Entry, HardState, LogBase } from "../../etcd/model.ts";
 import { decodeConfigEntry } from "../../etcd/raft/configuration.ts";
 import type { SnapshotRecord } from "../../etcd/wal/record.ts";
 
@@ -124,10 +124,19 @@ export function isSameLog(one: KnownLog, other: KnownLog): boolean {
   return true;
 }
 
+export function spanOf({ base, lastIndex }: KnownLog): string {
+  return `entries ${base.index + 1} to ${lastIndex}`;
+}
+
 export function isSameBase(one: LogBase, other: LogBase): boolean {
   return (
     one.index === other.index && one.term === other.term && isSameConfiguration(one.configuration, other.configuration)
   );
+}
+
+export function configurationOf(members: readonly ClusterMember[]): Configuration {
+  const idsOf = (isLearner: boolean) => members.filter((each) => each.isLearner === isLearner).map(({ id }) => id);
+  return { voters: idsOf(false), learners: idsOf(true) };
 }
 
 export function isSameConfiguration(one: Configuration, other: Configuration): boolean {

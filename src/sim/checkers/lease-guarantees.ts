@@ -54,6 +54,21 @@ export class LeaseGuarantees implements LeaseListener {
     this.#of(id).renewalSentUs = this.#world.scheduler.nowUs;
   }
 
+  /** When a keepalive for the lease was last sent; -Infinity if none was. */
+  renewalSentUs(id: bigint): number {
+    return this.#of(id).renewalSentUs;
+  }
+
+  /** The time before which the lease may not expire, by the responses so far. */
+  keptUntilUs(id: bigint): number {
+    return this.#of(id).untilUs;
+  }
+
+  /** When the lease's grant was committed. */
+  grantedUs(id: bigint): number {
+    return this.#of(id).grantedUs;
+  }
+
   /** After a revoke request, the lease may end at any time. */
   revokeSent(id: bigint): void {
     this.#of(id).isRevokeSent = true;

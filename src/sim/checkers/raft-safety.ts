@@ -4,7 +4,8 @@
  * - There is at most one leader per term, elected by the durable votes of a quorum. A durable vote never changes.
  * - All members agree on each committed entry. A log's base is committed, with the configuration of that index.
  * - A committed or acknowledged entry is synced on a quorum. No member applies an entry before syncing it.
- * - Configuration changes do not overlap. The target of a leadership transfer has the leader's whole log.
+ * - A leader commits only by an entry of its own term. No request is committed twice.
+ * - Configuration changes do not overlap.
  * - A restart recovers everything that was durable, and nothing that was not written.
  *
  * It also feeds the committed entries to the reference model.
@@ -12,9 +13,9 @@
 import { type MemberId, NO_MEMBER } from "../../base/ids.ts";
 import type { BucketReader } from "../../etcd/backend/backend.ts";
 import type { Member } from "../../etcd/member/member.ts";
-import type { Configuration, Entry, HardState, LogBase, MemberStatus, Message } from "../../etcd/model.ts";
+import type { Configuration, Entry, HardState, LogBase, MemberStatus } from "../../etcd/model.ts";
 import { machineName, machineOf, nameOf, type World } from "../world/world.ts";
-import { type Batch, EMPTY_BASE, isSameConfiguration, isSameEntry, isSameLog, KnownLog } from "./known-log.ts";
+import { type Batch, EMPTY_BASE, isSameConfiguration, isSameEntry, isSameLog, KnownLog, spanOf } from "./known-log.ts";
 import type { ReferenceModel } from "./reference-model.ts";
 import { keysDifference } from "./store-contents.ts";
 
@@ -65,6 +66,11 @@ export class RaftSafety {
   readonly #quorums = new Map<number, readonly Configuration[]>();
   readonly #machines: readonly Tracked[];
   readonly #leaders = new Map<number, MemberId>();
+  /** For each term, its leader's log just after the election. All later entries are of that term. */
+  readonly #inheritedLogs = new Map<number, KnownLog>();
+  /** The index of each committed request, by its id. */
+  readonly #requests = new Map<bigint, number>();
+  #leadingTerm = 0;
   /** For each term, when its leader was first observed. */
   readonly #ledSinceUs = new Map<number, number>();
   /** The committed log, up to the highest commit index of any member. */
@@ -104,12 +110,37 @@ export class RaftSafety {
 
   /** The highest term that had a leader; 0 if none had. */
   get leadingTerm(): number {
-    return [...this.#leaders.keys()].reduce((a, b) => Math.max(a, b), 0);
+    return this.#leadingTerm;
   }
 
   /** When the leader of `term` was first observed; Infinity if the term had none. */
   ledSinceUs(term: number): number {
     return this.#ledSinceUs.get(term) ?? Number.POSITIVE_INFINITY;
+  }
+
+  leaderOf(term: number): MemberId {
+    return this.#leaders.get(term) ?? NO_MEMBER;
+  }
+
+  /** The term of the entry at `index` in the log of the leader of `term`; undefined if that term had no leader. */
+  leadersTermAt(term: number, index: number): number | undefined {
+    const log = this.#inheritedLogs.get(term);
+    if (log === undefined) return undefined;
+    return index > log.lastIndex ? term : (log.termAt(index) ?? this.#committed.termAt(index));
+  }
+
+  /** The configuration as of a committed entry. */
+  configurationAt(index: number): Configuration {
+    return this.#committed.configurationAt(index);
+  }
+
+  /** A machine's log as written and as synced, and its synced hard state. */
+  logsOf(machine: number): {
+    readonly written: KnownLog;
+    readonly durable: KnownLog;
+    readonly hardState: HardState | null;
+  } {
+    return this.#tracked(machine);
   }
 
   isMember(id: MemberId): boolean {
@@ -122,13 +153,16 @@ export class RaftSafety {
     this.#listeners.push(listener);
   }
 
-  written(machine: number, batch: Batch): void {
+  /** Returns whether the batch overwrites entries. */
+  written(machine: number, batch: Batch): boolean {
     const tracked = this.#tracked(machine);
     tracked.pending.push(batch);
     const [first] = batch.entries;
-    if (first !== undefined && first.index <= tracked.written.lastIndex) this.#world.count("entries replaced");
+    const replaces = first !== undefined && first.index <= tracked.written.lastIndex;
+    if (replaces) this.#world.count("entries replaced");
     if (batch.snapshot !== null) this.#expectCommitted(machine, batch.snapshot.base);
     tracked.written.apply(batch);
+    return replaces;
   }
 
   synced(machine: number): void {
@@ -194,9 +228,15 @@ export class RaftSafety {
     const { status, configuration } = member;
     const { role, term, leader, identity, commitIndex, appliedIndex, revision } = status;
     const tracked = this.#tracked(machine);
-    tracked.stored = Math.max(tracked.stored, storedIndex);
+    if (storedIndex < tracked.stored)
+      this.#world.fail(
+        "went back",
+        `${machineName(machine)}: its store went back from index ${tracked.stored} to ${storedIndex}`,
+      );
+    tracked.stored = storedIndex;
     this.#highestApplied = Math.max(this.#highestApplied, appliedIndex);
     if (role === "leader") this.#leads(machine, identity.member, term);
+    if (role === "leader" && commitIndex > this.committedIndex) this.#expectOwnTerm(machine, term, commitIndex);
     for (let index = Math.max(tracked.compared, tracked.written.base.index) + 1; index <= commitIndex; index++)
       this.#compare(machine, index);
     tracked.compared = Math.max(tracked.compared, commitIndex);
@@ -216,6 +256,14 @@ export class RaftSafety {
     this.#expectForward(machine, status);
     this.#expectConfiguration(machine, configuration);
     tracked.last = status;
+  }
+
+  /** An older entry may be on a quorum and still be overwritten (Raft paper, section 5.4.2, figure 8). */
+  #expectOwnTerm(machine: number, term: number, index: number): void {
+    const entryTerm = this.#tracked(machine).written.termAt(index) ?? term;
+    this.#world.check(entryTerm === term, "not on a quorum", () => {
+      return `${machineName(machine)}, the leader of term ${term}, committed up to entry ${index} of term ${entryTerm}`;
+    });
   }
 
   /** The member's configuration must be that of its log, also after installing a snapshot. */
@@ -238,19 +286,6 @@ export class RaftSafety {
       if (status[what] >= last[what] || (what === "revision" && status.appliedIndex < loadedAt)) continue;
       this.#world.fail("went back", `${machineName(machine)}: ${what} went back from ${last[what]} to ${status[what]}`);
     }
-  }
-
-  /** The target of TimeoutNow must have everything that the leader has written (Raft dissertation, section 3.10). */
-  sent(message: Message): void {
-    if (message.kind !== "timeout-now") return;
-    const { written } = this.#tracked(machineOf(message.from));
-    const { durable } = this.#tracked(machineOf(message.to));
-    const last = written.lastIndex;
-    const isComplete = durable.base.index >= last || durable.termAt(last) === written.termAt(last);
-    this.#world.check(isComplete, "stale transfer", () => {
-      const lack = `which has ${spanOf(durable)} while the leader has ${spanOf(written)}`;
-      return `${nameOf(message.from)} sent TimeoutNow to ${nameOf(message.to)}, ${lack}`;
-    });
   }
 
   /** Why the entry at `index` is not durable; null if it is synced on a quorum of its own or a later configuration. */
@@ -285,6 +320,8 @@ export class RaftSafety {
       return;
     }
     this.#leaders.set(term, member);
+    this.#leadingTerm = Math.max(this.#leadingTerm, term);
+    this.#inheritedLogs.set(term, this.#tracked(machine).written.copy());
     this.#ledSinceUs.set(term, this.#world.scheduler.nowUs);
     this.#world.count("leaders elected");
     const { voters } = this.#tracked(machine).written.configuration;
@@ -333,7 +370,15 @@ export class RaftSafety {
     this.#world.check(lack === null, "not on a quorum", () => {
       return `${machineName(machine)} committed entry ${index} of term ${entry.term}, but ${lack}`;
     });
-    this.#model.replay(entry);
+    const request = this.#model.replay(entry);
+    if (request === null) return;
+    const earlier = this.#requests.get(request);
+    this.#world.check(
+      earlier === undefined,
+      "applied twice",
+      () => `entries ${earlier} and ${index} have one request id`,
+    );
+    this.#requests.set(request, index);
   }
 
   /** Checks that a log base (the snapshot position) is a committed entry, with the configuration of that index. */
@@ -381,10 +426,6 @@ export class RaftSafety {
 function isSameVote(saved: HardState | null, found: HardState): boolean {
   const { term, vote } = saved ?? { term: 0, vote: NO_MEMBER };
   return term === found.term && vote === found.vote;
-}
-
-function spanOf({ base, lastIndex }: KnownLog): string {
-  return `entries ${base.index + 1} to ${lastIndex}`;
 }
 
 function sizeOf(entry: Entry | undefined): string {

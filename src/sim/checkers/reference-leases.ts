@@ -23,6 +23,7 @@ export interface ModelLease {
 }
 
 interface Checkpoint {
+  readonly index: number;
   /** The term in which the checkpoint was proposed. */
   readonly term: number;
   /** The checkpointed remaining TTL; null means the full TTL. */
@@ -62,6 +63,11 @@ export class ModelLeases {
     return [...this.#leases.values()].filter(({ endedAt }) => endedAt === ALIVE);
   }
 
+  /** The leases that existed as of a log index. */
+  livingAt(index: number): readonly ModelLease[] {
+    return [...this.#leases.values()].filter(({ granted, endedAt }) => granted.index <= index && endedAt > index);
+  }
+
   /** Whether the lease existed (or, with `exists` false, did not) at some index in [first, last]. */
   mayExist(id: bigint, exists: boolean, first: number, last: number): boolean {
     const lease = this.#leases.get(id);
@@ -73,7 +79,7 @@ export class ModelLeases {
   grant(entry: Entry, id: bigint, ttlSeconds: number): void {
     if (this.#leases.has(id)) return;
     const keys = [{ index: entry.index, keys: [] }];
-    const whole: Checkpoint = { term: entry.term, remainingSeconds: null };
+    const whole: Checkpoint = { index: entry.index, term: entry.term, remainingSeconds: null };
     const lease: ModelLease = {
       id,
       ttlSeconds,
@@ -97,11 +103,11 @@ export class ModelLeases {
     return keys;
   }
 
-  checkpoint({ term }: Entry, id: bigint, remainingSeconds: number): void {
+  checkpoint({ index, term }: Entry, id: bigint, remainingSeconds: number): void {
     const lease = this.#leases.get(id);
     if (lease === undefined || lease.endedAt !== ALIVE) return;
     if (lease.checkpoint.term < term) lease.inherited = lease.checkpoint;
-    lease.checkpoint = { term, remainingSeconds: remainingSeconds > 0 ? remainingSeconds : null };
+    lease.checkpoint = { index, term, remainingSeconds: remainingSeconds > 0 ? remainingSeconds : null };
     for (const each of this.#listeners) each.checkpointed(lease);
   }
 

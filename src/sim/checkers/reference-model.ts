@@ -57,11 +57,14 @@ export class ReferenceModel {
   readonly #changes: ModelKeyValue[][] = [[], []];
   /** The revision after each log index. */
   readonly #revisions: number[];
+  /** For each log index, that of the last entry which concerns anything but keys and leases. */
+  readonly #metadataIndexes: number[];
   #uncommitted: ModelKeyValue[] = [];
 
   /** `baseIndex` is the index after which the log starts. */
   constructor(baseIndex: number) {
     this.#revisions = Array.from({ length: baseIndex + 1 }, () => FIRST_REVISION);
+    this.#metadataIndexes = this.#revisions.map(() => baseIndex);
     this.leases = new ModelLeases();
   }
 
@@ -76,6 +79,11 @@ export class ReferenceModel {
 
   revisionAt(index: number): number {
     return this.#revisions[index] as number;
+  }
+
+  /** The last entry up to `index` that may have changed the members, the alarms, the roles or the v2 keys. */
+  metadataIndexAt(index: number): number {
+    return this.#metadataIndexes[index] as number;
   }
 
   /** The compacted revision as of a log index. */
@@ -119,18 +127,23 @@ export class ReferenceModel {
     return this.keys.filter((key) => from <= key && key < to).flatMap((key) => this.get(key, revision) ?? []);
   }
 
-  replay(entry: Entry): void {
+  /** Returns the id of the entry's request; null if it has none. */
+  replay(entry: Entry): bigint | null {
     assert(entry.index === this.index + 1, "the log is replayed in order", { index: entry.index });
-    if (entry.kind === "normal" && entry.data.length > 0) this.#run(entry, InternalRaftRequest.decode(entry.data));
+    const command = entry.kind === "normal" && entry.data.length > 0 ? InternalRaftRequest.decode(entry.data) : null;
+    const isMetadata = command === null ? entry.kind === "config" : !this.#run(entry, command);
+    this.#metadataIndexes.push(isMetadata ? entry.index : this.metadataIndexAt(entry.index - 1));
     for (const { key, lease } of this.#uncommitted) this.leases.attach(entry.index, key, lease);
     if (this.#uncommitted.length > 0) {
       this.#changes.push(this.#uncommitted);
       this.#uncommitted = [];
     }
     this.#revisions.push(this.revision);
+    return command?.header?.id ?? null;
   }
 
-  #run(entry: Entry, command: InternalRaftRequest): void {
+  /** Returns whether the command is about keys or leases. */
+  #run(entry: Entry, command: InternalRaftRequest): boolean {
     const { put, deleteRange, txn, compaction, leaseGrant, leaseRevoke, leaseCheckpoint } = command;
     if (put !== null && this.#isValidPut(put)) this.#put(put);
     if (deleteRange !== null) this.#deleteRange(deleteRange);
@@ -140,6 +153,7 @@ export class ReferenceModel {
     if (leaseRevoke !== null) for (const key of this.leases.revoke(entry, leaseRevoke.id)) this.#delete(key);
     for (const { id, remainingTtl } of leaseCheckpoint?.checkpoints ?? [])
       this.leases.checkpoint(entry, id, remainingTtl);
+    return (put ?? deleteRange ?? txn ?? compaction ?? leaseGrant ?? leaseRevoke ?? leaseCheckpoint) !== null;
   }
 
   #compact(index: number, revision: number): void {

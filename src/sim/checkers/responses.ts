@@ -1,6 +1,6 @@
 /**
  * Checks each response as it arrives: it matches the reference model at its revision, a linearizable one is not older
- * than any revision returned before it was sent, and an acknowledged write is durable on a quorum.
+ * than what was committed before it was sent, an acknowledged write is durable on a quorum, and a refused one is lost.
  */
 import type { EtcdError } from "../../etcd/errors.ts";
 import { ETCD_ERRORS, isEtcdError } from "../../etcd/errors.ts";
@@ -17,7 +17,7 @@ import type { World } from "../world/world.ts";
 import type { RaftSafety } from "./raft-safety.ts";
 import { type ActualKeyValue, formatKeyValue, isSame, type ReferenceModel, textOf } from "./reference-model.ts";
 
-/** A client operation. `floor` is the highest revision that any client had seen when it was sent. */
+/** A client operation. `floor` is `ResponseChecker.floor` as of when it was sent. */
 export type KeyOperation = { readonly floor: number; readonly text: string } & (
   | { readonly kind: "get"; readonly key: string; readonly serializable: boolean }
   | { readonly kind: "put"; readonly key: string; readonly value: string }
@@ -49,6 +49,8 @@ export class ResponseChecker {
   readonly #world: World;
   readonly #safety: RaftSafety;
   readonly #model: ReferenceModel;
+  /** The writes whose error guarantees that they have no effect, by their value. */
+  readonly #refused = new Map<string, string>();
 
   constructor(world: World, safety: RaftSafety, model: ReferenceModel) {
     this.#world = world;
@@ -56,9 +58,37 @@ export class ResponseChecker {
     this.#model = model;
   }
 
+  /** The lowest revision that a linearizable request may return if it is sent now. */
+  get floor(): number {
+    return Math.max(this.newest, this.#model.revisionAt(this.#safety.visibleIndex));
+  }
+
+  /**
+   * Checks that no write was committed twice, or although it was refused. Every request has its own value. No client
+   * need have seen it, so the history may not show this.
+   */
+  checkWrites(): void {
+    for (const key of this.#model.keys) {
+      const revisions = new Map<string, number>();
+      for (const { value, modRevision } of this.#model.versionsOf(key).filter(({ version }) => version > 0)) {
+        const head = headOf(value);
+        const [refusal, earlier] = [this.#refused.get(head), revisions.get(head)];
+        revisions.set(head, modRevision);
+        this.#world.check(refusal === undefined, "answer differs from the twin", () => {
+          return `${refusal}, which means that it has no effect, but it was written at revision ${modRevision}`;
+        });
+        this.#world.check(earlier === undefined, "applied twice", () => {
+          return `the put ${key} = ${head} was written at revision ${earlier}, and again at ${modRevision}`;
+        });
+      }
+    }
+  }
+
   /** Checks the result of an operation and returns its outcome for the history. */
   checkResult(op: KeyOperation, result: CallResult<ClientResponse>): OperationOutcome {
     const received = classifyResult(result);
+    if (received.kind === "failed" && "value" in op)
+      this.#refused.set(op.value, `${op.text} returned "${received.reason}"`);
     if (received.kind !== "ok") return received;
     const { answer } = received;
     const isLinearizable = op.kind !== "get" || !op.serializable;
@@ -73,7 +103,7 @@ export class ResponseChecker {
     isLinearizable: boolean,
   ): number {
     this.#world.check(!isLinearizable || revision >= floor, "stale read", () => {
-      return `${text} returned revision ${revision}, but a client had seen ${floor} before it was sent`;
+      return `${text} returned revision ${revision}, but ${floor} was committed before it was sent`;
     });
     this.newest = Math.max(this.newest, revision);
     this.expect(revision <= this.#model.revision, text, () => `revision ${revision}, which does not exist`);

@@ -92,16 +92,18 @@ function metaRevision(reader: BucketReader, name: string): number {
   return Number(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).readBigUInt64BE(0));
 }
 
-/** The difference between a member's leases and the model's, or null. */
-export function leasesDifference(leases: Member["leases"], model: ReferenceModel): string | null {
-  const shown = [...leases.list()].map(
-    ({ id, ttlSeconds, remainingSeconds }) =>
-      `${id.toString(16)} ${ttlSeconds} ${remainingSeconds} ${leases.keysOf(id).join()}`,
-  );
-  const held = model.leases.living.map(
-    ({ id, ttlSeconds, checkpoint, keys }) =>
-      `${id.toString(16)} ${ttlSeconds} ${checkpoint.remainingSeconds} ${keys.at(-1)?.keys.join() ?? ""}`,
-  );
+/** The difference between a member's leases and the model's at a log index, or null. */
+export function leasesDifference(leases: Member["leases"], model: ReferenceModel, index: number): string | null {
+  // The model keeps only the latest checkpoint of a lease.
+  const remainder = (id: bigint, seconds: number | null): string =>
+    (model.leases.get(id)?.checkpoint.index ?? 0) > index ? "?" : String(seconds);
+  const shown = [...leases.list()].map(({ id, ttlSeconds, remainingSeconds }) => {
+    return `${id.toString(16)} ${ttlSeconds} ${remainder(id, remainingSeconds)} ${leases.keysOf(id).join()}`;
+  });
+  const held = model.leases.livingAt(index).map(({ id, ttlSeconds, checkpoint, keys }) => {
+    const attached = keys.findLast((each) => each.index <= index)?.keys.join() ?? "";
+    return `${id.toString(16)} ${ttlSeconds} ${remainder(id, checkpoint.remainingSeconds)} ${attached}`;
+  });
   const [ours, theirs] = [shown.sort().join("; "), held.sort().join("; ")];
   return ours === theirs ? null : `leases ${ours}, not ${theirs}`;
 }

@@ -41,7 +41,6 @@ export class HistoricalReaders {
   /** The highest acknowledged compaction. */
   #compacted = 1;
   #written = 0;
-  #stopped = false;
 
   constructor(parts: HistoricalReaderParts, plan: HistoryPlan) {
     this.#parts = parts;
@@ -53,14 +52,17 @@ export class HistoricalReaders {
     this.#next();
   }
 
-  stop(): void {
-    this.#stopped = true;
+  /** Compacts up to the newest revisions, which watchers and readers may still need, or reads around them. */
+  act(machine: Machine): void {
+    const revision = Math.max(1, this.#parts.model.revision - this.#rng.below(2));
+    if (this.#rng.float() < 0.4) this.#compact(machine, revision);
+    else this.#issue(machine, this.#rng.pick(this.#kinds));
   }
 
   #next(): void {
     this.#parts.world.scheduler.after(this.#rng.exponential(this.#plan.everyMs * 1000), () => {
-      if (this.#stopped) return;
-      this.#issue(this.#rng.pick(this.#parts.operator.members), this.#rng.pick(this.#kinds));
+      if (this.#parts.world.hasLoad)
+        this.#issue(this.#rng.pick(this.#parts.operator.members), this.#rng.pick(this.#kinds));
       this.#next();
     });
   }

@@ -34,11 +34,7 @@ import type { RequestTracker } from "./requests.ts";
 export const KEY_PREFIX = "k";
 const MULTI_KEYS = ["m0", "m1", "m2"] as const;
 const PHASE = "load";
-/**
- * Every seed should run at least this many operations; if it is behind, clients speed up once the faults have ended.
- */
-const OPERATIONS_MIN = 300;
-const CATCH_UP_SPEEDUP = 4;
+const FIRST_OCCASIONAL_CLIENT = 100;
 
 interface Invocation {
   readonly client: number;
@@ -60,12 +56,8 @@ export class KeyClients {
   readonly #keys: readonly string[];
   /** The last modRevision seen, by client and key. */
   readonly #seen = new Map<string, number>();
-  /** For each machine, the latest start time of a write that it acknowledged. */
-  readonly #ackedWriteStartUs = new Map<number, number>();
-  #stopped = false;
   /** The member that each client uses. */
   readonly #homes: Machine[];
-  #healed = false;
 
   constructor(world: World, operator: Operator, tracker: RequestTracker, checker: ResponseChecker) {
     this.#world = world;
@@ -85,21 +77,10 @@ export class KeyClients {
     for (let client = 0; client < world.scenario.load.clients; client++) this.#think(client);
   }
 
-  /**
-   * Called when all faults have ended. From then on clients rotate over the members, so that each member gets requests.
-   */
-  heal(): void {
-    this.#healed = true;
-  }
-
-  /** Stops sending new requests. */
-  stop(): void {
-    this.#stopped = true;
-  }
-
-  /** Whether the machine has acknowledged a write that was sent at or after `sinceUs`. */
-  hasWrittenSince(machine: Machine, sinceUs: number): boolean {
-    return (this.#ackedWriteStartUs.get(machine.number) ?? -1) >= sinceUs;
+  /** Sends one request, as a client of its own. */
+  send(machine: Machine, kind: OperationKind, succeeded?: () => void): void {
+    const client = FIRST_OCCASIONAL_CLIENT + this.#tracker.next;
+    this.#invoke(this.#choose(client, machine, kind), (isOk) => isOk && succeeded?.());
   }
 
   /** Reads every key through every member, both linearizably and serializably. */
@@ -114,35 +95,27 @@ export class KeyClients {
     }
   }
 
-  /**
-   * Schedules a client's next request. Once the faults have ended, it comes sooner if the run is short of operations.
-   */
+  /** Schedules a client's next request. */
   #think(client: number): void {
-    const isLate = this.#healed && this.#tracker.next < OPERATIONS_MIN;
-    const meanUs = this.#world.scenario.load.thinkMs * 1000;
-    const pause = this.#rng.exponential(isLate ? meanUs / CATCH_UP_SPEEDUP : meanUs);
-    this.#world.scheduler.after(pause, () => {
-      if (!this.#stopped) this.#invoke(this.#choose(client), () => this.#think(client));
+    const world = this.#world;
+    world.scheduler.after(this.#rng.exponential(world.scenario.load.thinkMs * 1000), () => {
+      const next = (): void => this.#think(client);
+      if (world.hasLoad) this.#invoke(this.#choose(client, this.#machineOf(client), this.#rng.pick(this.#kinds)), next);
+      else next();
     });
   }
 
-  /**
-   * The machine for a client's next request. A client keeps its member until that is removed, or until all faults have
-   * ended.
-   */
+  /** The machine for a client's next request. A client keeps its member until that is removed. */
   #machineOf(client: number): Machine {
     const { members } = this.#operator;
     const home = this.#homes[client] as Machine;
-    if (this.#healed) return members[this.#tracker.next % members.length] as Machine;
     if (home.isRetired) this.#homes[client] = this.#rng.pick(members);
     return this.#homes[client] as Machine;
   }
 
-  #choose(client: number): Invocation {
-    const machine = this.#machineOf(client);
-    const kind = this.#rng.pick(this.#kinds);
+  #choose(client: number, machine: Machine, kind: OperationKind): Invocation {
     const key = this.#rng.pick(this.#keys);
-    const floor = this.#checker.newest;
+    const { floor } = this.#checker;
     const common = { client, machine, phase: PHASE };
     const value = `v${this.#tracker.next}`;
     switch (kind) {
@@ -175,22 +148,23 @@ export class KeyClients {
 
   #get(client: number, machine: Machine, phase: string, key: string, serializable: boolean): Invocation {
     const text = `${machine.name} get ${key}${serializable ? " serializable" : ""}`;
-    const op: KeyOperation = { kind: "get", key, serializable, floor: this.#checker.newest, text };
+    const op: KeyOperation = { kind: "get", key, serializable, floor: this.#checker.floor, text };
     return { client, machine, phase, op, request: { kind: "get", key, serializable } };
   }
 
-  #invoke(invocation: Invocation, done: () => void): void {
+  #invoke(invocation: Invocation, done: (isOk: boolean) => void): void {
     const { machine, op } = invocation;
     const padding = this.#rng.below(this.#world.scenario.load.valueMaxBytes);
     this.#tracker.issue<ClientResponse, Extract<OperationOutcome, { kind: "ok" }>>({
       machine,
       text: op.text,
+      kind: op.kind !== "get" ? "write" : op.serializable ? "local" : "read",
       send: ({ kv }) => send(kv, op, padding),
       take: (result) => this.#checker.checkResult(op, result),
       describe: ({ response }) => describe(response),
       done: (outcome, id, startUs) => {
         this.#end(id, invocation, startUs, outcome);
-        done();
+        done(outcome.kind === "ok");
       },
     });
   }
@@ -201,7 +175,7 @@ export class KeyClients {
     startUs: number,
     outcome: OperationOutcome,
   ): void {
-    if (outcome.kind === "ok") this.#learn(client, machine, op, startUs, outcome);
+    if (outcome.kind === "ok") this.#learn(client, op, outcome);
     if (request === null) return;
     const isCasRead = op.kind === "cas" && outcome.kind === "ok" && outcome.response.kind === "get";
     const startNs = startUs * 1000;
@@ -219,17 +193,7 @@ export class KeyClients {
     });
   }
 
-  #learn(
-    client: number,
-    machine: Machine,
-    op: KeyOperation,
-    startUs: number,
-    { response }: Extract<OperationOutcome, { kind: "ok" }>,
-  ): void {
-    if (op.kind !== "get" && response.kind !== "get") {
-      const before = this.#ackedWriteStartUs.get(machine.number) ?? -1;
-      this.#ackedWriteStartUs.set(machine.number, Math.max(before, startUs));
-    }
+  #learn(client: number, op: KeyOperation, { response }: Extract<OperationOutcome, { kind: "ok" }>): void {
     const key = op.kind === "multi" ? op.keys[0] : op.key;
     const isWritten = response.kind === "put";
     const seen = isWritten ? response.revision : response.kind === "get" ? (response.kv?.modRevision ?? 0) : 0;

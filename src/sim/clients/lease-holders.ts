@@ -13,7 +13,7 @@ import {
 } from "../../proto/gen/etcdserverpb.ts";
 import type { LeaseGuarantees } from "../checkers/lease-guarantees.ts";
 import type { RaftSafety } from "../checkers/raft-safety.ts";
-import { ALIVE } from "../checkers/reference-leases.ts";
+import { ALIVE, type ModelLease } from "../checkers/reference-leases.ts";
 import { bytesOf, type ReferenceModel, textOf } from "../checkers/reference-model.ts";
 import type { ResponseChecker } from "../checkers/responses.ts";
 import type { LeaseMix, LeasePlan } from "../model.ts";
@@ -43,8 +43,10 @@ const HELD_MAX = 5;
 const LONG_MAX = 3;
 /** Number of leases renewed per keepalive step. */
 const RENEWALS = 3;
-/** Grants and keepalives stop this long before the end of the run, so that short leases have expired by then. */
-const LULL_MS = 12_000;
+/** The share of acknowledged keepalives that are followed by one at about the moment at which the lease runs out. */
+const LAST_MOMENT_SHARE = 0.25;
+/** A leader looks for expired leases twice a second. */
+const SCAN_MS = 500;
 /** Leases with a TTL up to this must have expired by the end of the run. */
 const SHORT_SECONDS = 10;
 /** The server's minimum TTL, in election timeouts. */
@@ -61,7 +63,6 @@ export class LeaseHolders {
   #queries = 0;
   #granted = 0;
   #written = 0;
-  #stopped = false;
 
   constructor(parts: LeaseHolderParts, plan: LeasePlan) {
     this.#parts = parts;
@@ -73,34 +74,56 @@ export class LeaseHolders {
     this.#next();
   }
 
-  stop(): void {
-    this.#stopped = true;
+  /** Renews the short lease that is closest to its end, and sends one more request. */
+  act(machine: Machine): void {
+    const { guarantees } = this.#parts;
+    const [first] = this.#short().sort((a, b) => guarantees.keptUntilUs(a.id) - guarantees.keptUntilUs(b.id));
+    if (first !== undefined) this.#renew(machine, first.id);
+    this.#issue(machine);
   }
 
-  /** Describes a short lease that should have expired by the end of the run; null if there is none. */
+  /** Grants a lease with the shortest TTL, and abandons it. */
+  grantShort(machine: Machine): void {
+    this.#grant(machine, 1, 0);
+  }
+
+  /** Describes a short lease, all of which must expire by the end of the run; null if there is none. */
+  get unexpired(): string | null {
+    return describeUnexpired(this.#short()[0]);
+  }
+
+  /**
+   * Describes a lease that the current leader should have expired by now; null if there is none. A keepalive without a
+   * response may have extended it, so this is only a reason to wait for its end.
+   */
   get overdue(): string | null {
-    const lease = this.#parts.model.leases.living.find(({ ttlSeconds }) => ttlSeconds <= SHORT_SECONDS);
-    return lease === undefined ? null : `lease ${nameOf(lease.id)} of ${lease.ttlSeconds} s has not expired`;
+    const { world, safety, guarantees } = this.#parts;
+    const inheritedUs = safety.ledSinceUs(safety.leadingTerm) + world.scenario.electionMs * 1000;
+    const isOverdue = ({ id, ttlSeconds }: ModelLease): boolean => {
+      const grantedUs = Math.max(inheritedUs, guarantees.grantedUs(id)) + ttlSeconds * 1e6;
+      return world.scheduler.nowUs > Math.max(grantedUs, guarantees.keptUntilUs(id)) + 2 * SCAN_MS * 1000;
+    };
+    return describeUnexpired(this.#short().find(isOverdue));
+  }
+
+  #short(): ModelLease[] {
+    return this.#parts.model.leases.living.filter(({ ttlSeconds }) => ttlSeconds <= SHORT_SECONDS);
   }
 
   #next(): void {
     const { scheduler } = this.#parts.world;
     scheduler.after(this.#rng.exponential(this.#plan.everyMs * 1000), () => {
-      if (this.#stopped) return;
-      this.#issue(this.#rng.pick(this.#parts.operator.members));
+      if (this.#parts.world.hasLoad) this.#issue(this.#rng.pick(this.#parts.operator.members));
       this.#next();
     });
   }
 
   #issue(machine: Machine): void {
-    const { scheduler, scenario } = this.#parts.world;
     const kind = this.#rng.pick(this.#kinds);
-    const isLull = scheduler.nowUs >= (scenario.endMs - LULL_MS) * 1000;
     const held = this.#held.length === 0 ? null : this.#rng.pick(this.#held);
     if (kind === "put") this.#put(machine, held?.id ?? 0n);
     else if (kind === "timeToLive" && held !== null) this.#timeToLive(machine, this.#leaseToQuery(held.id));
     else if (kind === "revoke" && held !== null) this.#revoke(machine, held.id);
-    else if (isLull) return;
     else if (kind === "keepAlive" && held !== null) this.#renewSome(machine);
     else this.#grant(machine);
   }
@@ -113,15 +136,14 @@ export class LeaseHolders {
     return (isLong ? this.#long[(queries / 2) % LONG_MAX] : undefined) ?? id;
   }
 
-  #grant(machine: Machine): void {
+  #grant(machine: Machine, requested = this.#rng.pick(this.#plan.ttlSeconds), keptMs = this.#plan.keptMs): void {
     const { world, probes, model, checker, guarantees } = this.#parts;
     const { nowUs } = world.scheduler;
-    const requested = this.#rng.pick(this.#plan.ttlSeconds);
     const isServerId = this.#rng.float() < 0.2;
     const id = isServerId ? 0n : BigInt(1000 + this.#granted++);
     const ttl = Math.max(requested, Math.ceil((TTL_MIN_ELECTIONS * world.scenario.electionMs) / 1000));
     const text = `${machine.name} grant ${isServerId ? "a lease" : nameOf(id)} for ${requested} s`;
-    if (!isServerId) this.#keep(id, nowUs);
+    if (!isServerId) this.#keep(id, nowUs, keptMs);
     probes.issue({
       machine,
       text,
@@ -136,7 +158,7 @@ export class LeaseHolders {
         checker.expect(isRight, text, () => `${answer.ttl} s at revision ${revision}`);
         checker.expectDurable(text, index);
         guarantees.recordResponse(answer.id, "grant", machine.name, startUs, answer.ttl);
-        if (isServerId) this.#keep(answer.id, nowUs);
+        if (isServerId) this.#keep(answer.id, nowUs, keptMs);
         if (ttl * 1000 > world.scenario.endMs && this.#long.length < LONG_MAX) this.#long.push(answer.id);
         return `granted ${nameOf(answer.id)}`;
       },
@@ -144,8 +166,8 @@ export class LeaseHolders {
     });
   }
 
-  #keep(id: bigint, nowUs: number): void {
-    this.#held.push({ id, keptUntilUs: nowUs + this.#rng.exponential(this.#plan.keptMs * 1000) });
+  #keep(id: bigint, nowUs: number, keptMs: number): void {
+    this.#held.push({ id, keptUntilUs: nowUs + this.#rng.exponential(keptMs * 1000) });
     if (this.#held.length > HELD_MAX) this.#held.shift();
   }
 
@@ -164,14 +186,28 @@ export class LeaseHolders {
       machine,
       text,
       isLinearizable: false,
+      kind: "lease",
+      // A lease that has run out is reported as gone only once its revocation is applied.
+      mayWait: () => guarantees.keptUntilUs(id) <= world.scheduler.nowUs,
       send: ({ leases }) => leases.keepAlive({ id }),
       check: ({ ttl }, _, span) => {
         this.#expectExists(text, id, ttl > 0, span);
         checker.expect(ttl <= 0 || ttl === model.leases.get(id)?.ttlSeconds, text, () => `${ttl} s`);
         guarantees.recordResponse(id, "keepalive", machine.name, span.startUs, ttl);
         world.count(ttl > 0 ? "leases renewed" : "leases not found");
+        if (ttl > 0 && ttl <= SHORT_SECONDS && this.#rng.float() < LAST_MOMENT_SHARE) this.#renewAtLastMoment(id, ttl);
         return ttl > 0 ? `alive for ${ttl} s` : "lease not found";
       },
+    });
+  }
+
+  /** Unless the lease is renewed before, sends a keepalive that races with its expiry. */
+  #renewAtLastMoment(id: bigint, ttlSeconds: number): void {
+    const { world, guarantees, operator } = this.#parts;
+    const sentUs = guarantees.renewalSentUs(id);
+    const offsetMs = this.#rng.pick([20, SCAN_MS]) * (2 * this.#rng.float() - 1);
+    world.scheduler.after((ttlSeconds * 1000 + offsetMs) * 1000, () => {
+      if (world.hasLoad && guarantees.renewalSentUs(id) === sentUs) this.#renew(this.#rng.pick(operator.members), id);
     });
   }
 
@@ -184,6 +220,7 @@ export class LeaseHolders {
       machine,
       text,
       isLinearizable: false,
+      kind: "lease",
       send: ({ leases }) => leases.timeToLive(LeaseTimeToLiveRequest.create({ id, keys })),
       check: (answer, _, span) => {
         const exists = answer.ttl >= 0 || answer.grantedTtl > 0;
@@ -300,6 +337,10 @@ export class LeaseHolders {
     });
     checker.expect(isTrue, text, () => `the keys ${list}, which the lease never had during the request`);
   }
+}
+
+function describeUnexpired(lease: ModelLease | undefined): string | null {
+  return lease === undefined ? null : `${nameOf(lease.id)} of ${lease.ttlSeconds} s has not expired`;
 }
 
 function nameOf(id: bigint): string {

@@ -1,12 +1,10 @@
 /** Requests that the history format cannot express, and that only the reference model checks. */
 import { type EtcdError, isEtcdError } from "../../etcd/errors.ts";
-import type { PendingResult } from "../../etcd/service/kv.ts";
 import type { ResponseHeader } from "../../proto/gen/etcdserverpb.ts";
 import type { RaftSafety } from "../checkers/raft-safety.ts";
 import { classifyResult, type ResponseChecker } from "../checkers/responses.ts";
-import type { MemberApi } from "../model.ts";
-import type { Machine } from "../world/machine.ts";
 import type { World } from "../world/world.ts";
+import type { Call, CallKind } from "./calls.ts";
 import type { RequestTracker } from "./requests.ts";
 
 /** The part of the log in which a request took effect. */
@@ -20,12 +18,11 @@ export interface Span {
   readonly startUs: number;
 }
 
-export interface Probe<Response> {
-  readonly machine: Machine;
-  readonly text: string;
+export interface Probe<Response> extends Omit<Call<Response>, "kind"> {
   /** Whether the response must be at least as recent as all earlier ones. */
   readonly isLinearizable: boolean;
-  readonly send: (api: MemberApi) => PendingResult<Response>;
+  /** Default: a write if it is linearizable, and otherwise local. */
+  readonly kind?: CallKind;
   /** Checks a successful response, and returns a description of it for the trace. */
   readonly check: (answer: Response, revision: number, span: Span) => string;
   readonly checkError?: (error: EtcdError, span: Span) => void;
@@ -47,13 +44,15 @@ export class Probes {
   }
 
   issue<Response extends { readonly header: ResponseHeader | null }>(probe: Probe<Response>): void {
-    const { machine, text, isLinearizable, send } = probe;
+    const { machine, text, isLinearizable, send, mayWait, kind = isLinearizable ? "write" : "local" } = probe;
     const { committedIndex: first, visibleIndex: visible } = this.#safety;
     const startUs = this.#world.scheduler.nowUs;
-    const floor = this.#checker.newest;
+    const { floor } = this.#checker;
     this.#tracker.issue<Response, { readonly kind: "ok"; readonly text: string }>({
       machine,
       text,
+      kind,
+      mayWait,
       send,
       take: (result) => {
         const received = classifyResult(result);

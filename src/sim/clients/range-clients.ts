@@ -35,7 +35,6 @@ export class RangeClients {
   readonly #plan: SlicePlan;
   readonly #rng: Prng;
   #written = 0;
-  #stopped = false;
 
   constructor(parts: HistoricalReaderParts, plan: SlicePlan) {
     this.#parts = parts;
@@ -44,24 +43,19 @@ export class RangeClients {
     this.#next();
   }
 
-  stop(): void {
-    this.#stopped = true;
-  }
-
   /** Sends a write, and reads while members are likely to be applying it. */
   #next(): void {
     const { world, operator } = this.#parts;
     const later = (meanMs: number, action: (machine: Machine) => void): void => {
-      world.scheduler.after(this.#rng.exponential(meanMs * 1000), () => {
-        if (!this.#stopped) action(this.#rng.pick(operator.members));
-      });
+      world.scheduler.after(this.#rng.exponential(meanMs * 1000), () => action(this.#rng.pick(operator.members)));
     };
     later(this.#plan.everyMs, (machine) => {
+      this.#next();
+      if (!world.hasLoad) return;
       this.#rng.pick([this.#fill, this.#fill, this.#delete, this.#deleteIfOld]).call(this, machine, this.#bounds());
       const applyMs = 2 * world.scenario.network.delayMs + KEYS.length * this.#plan.pauseMs;
       for (const read of [this.#readKey, this.#read, this.#readTwice])
-        later(applyMs, (other) => read.call(this, other));
-      this.#next();
+        later(applyMs, (other) => world.hasLoad && read.call(this, other));
     });
   }
 

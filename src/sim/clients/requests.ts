@@ -1,18 +1,13 @@
 /** Sends the clients' requests with a deadline, counts their outcomes and traces them. */
-import type { PendingResult } from "../../etcd/service/kv.ts";
 import type { OperationOutcome } from "../../harness/model/history.ts";
-import type { MemberApi } from "../model.ts";
-import type { Machine } from "../world/machine.ts";
 import type { World } from "../world/world.ts";
-import type { CallResult, Calls } from "./calls.ts";
+import type { Call, CallResult, Calls } from "./calls.ts";
 
 type ErrorOutcome = Exclude<OperationOutcome, { readonly kind: "ok" }>;
 
 /** A request to send. `take` checks the result and converts it to the caller's outcome type. */
-export interface TrackedRequest<Response, Taken extends { readonly kind: OperationOutcome["kind"] }> {
-  readonly machine: Machine;
-  readonly text: string;
-  readonly send: (api: MemberApi) => PendingResult<Response>;
+export interface TrackedRequest<Response, Taken extends { readonly kind: OperationOutcome["kind"] }>
+  extends Call<Response> {
   readonly take: (result: CallResult<Response>) => Taken | ErrorOutcome;
   readonly describe: (taken: Taken) => string;
   readonly done: (taken: Taken | ErrorOutcome, id: number, startUs: number) => void;
@@ -46,7 +41,7 @@ export class RequestTracker {
   issue<Response, Taken extends { readonly kind: OperationOutcome["kind"] }>(
     request: TrackedRequest<Response, Taken>,
   ): void {
-    const { machine, text, send, take, describe, done } = request;
+    const { text, take, describe, done } = request;
     const { scheduler, scenario } = this.#world;
     const id = this.#sent++;
     const startUs = scheduler.nowUs;
@@ -68,9 +63,9 @@ export class RequestTracker {
       end({ kind: "unknown", reason: "timed out" }),
     );
     this.#world.log("client", () => `${id}: ${text}`);
-    this.#calls.call(machine, send, (result) => {
-      // Ignore a response that arrives after the deadline.
-      if (!over) end(take(result));
+    this.#calls.call(request, (result) => {
+      // A response after the deadline is not part of the history, but it must be right all the same.
+      end(take(result));
     });
   }
 }

@@ -1,33 +1,40 @@
 /**
  * A watch on one member, over the history's keys or over all keys. It resumes after its last revision when it breaks,
  * or from the compacted revision, and sometimes restarts at a past or future revision. Every event is checked against
- * the reference model, and those on the history's keys again by the harness's watch check.
+ * the reference model, and those on the history's keys again by the harness's watch check. Its stream also
+ * carries `SideWatches`.
  */
 import type { Prng } from "../../base/prng.ts";
 import type { EtcdError } from "../../etcd/errors.ts";
 import type { ObservedKeyValue, WatchEventRecord, WatcherRecord } from "../../harness/model/history.ts";
-import { WatchCreateRequest, WatchResponse } from "../../proto/gen/etcdserverpb.ts";
+import { WatchResponse } from "../../proto/gen/etcdserverpb.ts";
 import { type Event, EventType, type KeyValue } from "../../proto/gen/mvccpb.ts";
-import {
-  bytesOf,
-  formatKeyValue,
-  isSame,
-  type ModelKeyValue,
-  type ReferenceModel,
-  textOf,
-} from "../checkers/reference-model.ts";
+import { type ReferenceModel, textOf } from "../checkers/reference-model.ts";
 import { headOf } from "../checkers/responses.ts";
+import { WatchChecker } from "../checkers/watch-responses.ts";
 import type { HistoryPlan } from "../model.ts";
 import type { Machine, Process } from "../world/machine.ts";
 import type { World } from "../world/world.ts";
 import { KEY_PREFIX } from "./key-clients.ts";
+import { createRequestOf, SideWatches, type WatchStream } from "./side-watches.ts";
 
 type Hub = NonNullable<Process["member"]>["watches"];
-type WatchStream = ReturnType<Hub["openStream"]>;
+
+/** The open stream. */
+interface Connection {
+  readonly process: Process;
+  readonly stream: WatchStream;
+  readonly sides: SideWatches;
+}
 
 const REOPEN_MEAN_US = 200_000;
 const LATENCY_US = 500;
 const PROGRESS_REQUEST_MEAN_US = 3_000_000;
+/** The longest time for which a client stops reading its stream. */
+const STALL_MAX_US = 1_500_000;
+/** The ids in the responses for the stream's first watch, and in those for the whole stream. */
+const MAIN_ID = 0n;
+const STREAM_ID = -1n;
 const FIRST_REVISION = 2;
 /** Maximum number of revisions by which a restarted watch moves back (`BACK`) or ahead (`AHEAD`). */
 const BACK = 60;
@@ -49,15 +56,15 @@ export class Watcher {
    * stopped.
    */
   readonly #plan: HistoryPlan | null;
-  /** The watched key range, end exclusive. */
-  readonly #range: readonly [string, string];
-  #nextRevision = FIRST_REVISION;
+  readonly #checker: WatchChecker;
+  #connection: Connection | null = null;
+  /** The client reads its next response no earlier than this. */
+  #readsAtUs = 0;
   /** Generation counter, used to ignore the responses of earlier watches. */
   #watches = 0;
   /** Number of responses received on the current stream. */
   #responses = 0;
   #isOpen = false;
-  #settles = false;
 
   /** `elsewhere` picks another machine when this one is removed from the cluster. */
   constructor(number: number, machine: Machine, elsewhere: () => Machine, world: World, model: ReferenceModel) {
@@ -70,7 +77,11 @@ export class Watcher {
     this.#inFlightMax = this.#rng.pick([1, 4, 1000]);
     this.#plan = world.scenario.history;
     const isBroad = world.scenario.slices !== null || (world.scenario.leases !== null && number % 3 === 0);
-    this.#range = isBroad ? ["a", "z"] : [KEY_PREFIX, String.fromCharCode(KEY_PREFIX.charCodeAt(0) + 1)];
+    const range = isBroad
+      ? (["a", "z"] as const)
+      : ([KEY_PREFIX, String.fromCharCode(KEY_PREFIX.charCodeAt(0) + 1)] as const);
+    const spec = { range, prevKv: this.#wantsPrevKv, without: null };
+    this.#checker = new WatchChecker(world, model, () => this.#name(), spec, FIRST_REVISION);
     this.#reopen();
   }
 
@@ -83,26 +94,48 @@ export class Watcher {
     return this.#world.scenario.slices !== null && this.#number % 3 !== 0;
   }
 
-  /** Stops restarting the watch at other revisions, so that the watcher can catch up. */
-  settle(): void {
-    this.#settles = true;
+  get machine(): Machine {
+    return this.#machine;
   }
 
-  /** The watcher has received everything up to this revision. */
-  get seenRevision(): number {
-    return this.#nextRevision - 1;
+  /** Describes a committed change that one of its watches has not received; null if there is none. */
+  get lack(): string | null {
+    return this.#checker.lack ?? this.#connection?.sides.lack ?? null;
+  }
+
+  /** Creates another watch, asks for progress, or stops reading for a while. */
+  act(): void {
+    const connection = this.#connection;
+    if (connection === null) return;
+    const { process, stream, sides } = connection;
+    const which = this.#rng.float();
+    if (which < 0.2) {
+      const stallUs = Math.round(this.#rng.float() ** 2 * STALL_MAX_US);
+      this.#world.log("client", () => `${this.#name()} stops reading for ${stallUs / 1000} ms`);
+      this.#readsAtUs = Math.max(this.#readsAtUs, this.#world.scheduler.nowUs + stallUs);
+    }
+    // The server reads no requests from a stream that is blocked.
+    this.#machine.run(process, () => {
+      if (which > 0.1 && which < 0.75 && connection === this.#connection && !stream.blocked) sides.add(stream);
+      if (which > 0.4 && connection === this.#connection && !stream.blocked) stream.progress();
+    });
+  }
+
+  /** Whether the watch may restart at another revision. Otherwise it must be left to catch up. */
+  get #wanders(): boolean {
+    return this.#world.hasLoad;
   }
 
   #reopen(): void {
-    if (this.#plan !== null && !this.#settles && this.#rng.float() < this.#plan.rewindProbability) this.#rewind();
+    if (this.#plan !== null && this.#wanders && this.#rng.float() < this.#plan.rewindProbability) this.#rewind();
     this.#world.scheduler.after(this.#rng.exponential(REOPEN_MEAN_US), () => this.#open());
   }
 
   /** Moves the start revision into the past or the future. */
   #rewind(): void {
     const back = this.#rng.float() < 0.8;
-    if (back) this.#nextRevision = Math.max(1, this.#nextRevision - this.#rng.below(BACK));
-    else this.#nextRevision = this.#model.revision + this.#rng.below(AHEAD);
+    if (back) this.#checker.next = Math.max(1, this.#checker.next - this.#rng.below(BACK));
+    else this.#checker.next = this.#model.revision + this.#rng.below(AHEAD);
   }
 
   #open(): void {
@@ -118,6 +151,7 @@ export class Watcher {
     const ended = (reason: string): void => {
       if (!process.onEnd.delete(lost)) return;
       this.#watches++;
+      this.#connection = null;
       this.#closed(reason);
       if (stream !== null) this.#machine.run(process, () => stream?.close());
       this.#reopen();
@@ -136,7 +170,7 @@ export class Watcher {
     if (this.#plan !== null && this.#plan.rewindProbability > 0) {
       const stayUs = this.#rng.exponential(this.#plan.watchMs * 1000);
       this.#world.scheduler.after(stayUs, () => {
-        if (watch === this.#watches && !this.#settles) ended("left");
+        if (watch === this.#watches && this.#wanders) ended("left");
       });
     }
   }
@@ -144,7 +178,8 @@ export class Watcher {
   #watch(process: Process, hub: Hub, ended: (reason: string) => void): WatchStream {
     const waiting: WatchResponse[] = [];
     const fragments: Event[] = [];
-    let readsAtUs = 0;
+    const sides = new SideWatches(this.#world, this.#model, this.#rng, () => this.#name());
+    this.#readsAtUs = 0;
     this.#responses = 0;
     const { scheduler } = this.#world;
     const watch = this.#watches;
@@ -152,13 +187,17 @@ export class Watcher {
       send: (response) => {
         waiting.push(this.#allowsFragments ? WatchResponse.decode(Buffer.concat(response.pieces)) : response);
         // Responses arrive in order, as on one connection.
-        readsAtUs = Math.max(readsAtUs + 1, scheduler.nowUs + 1 + Math.round(this.#rng.exponential(LATENCY_US)));
-        scheduler.after(readsAtUs - scheduler.nowUs, () => {
+        const arrivesUs = scheduler.nowUs + 1 + Math.round(this.#rng.exponential(LATENCY_US));
+        this.#readsAtUs = Math.max(this.#readsAtUs + 1, arrivesUs);
+        scheduler.after(this.#readsAtUs - scheduler.nowUs, () => {
           if (!process.alive || watch !== this.#watches) return;
           const next = waiting.shift() as WatchResponse;
           if (next.fragment) {
             fragments.push(...next.events);
             this.#world.count("watch fragments");
+          } else if (next.watchId !== MAIN_ID && next.watchId !== STREAM_ID) {
+            this.#responses++;
+            sides.received(next);
           } else
             this.#received(
               fragments.length === 0 ? next : { ...next, events: [...fragments.splice(0), ...next.events] },
@@ -169,16 +208,10 @@ export class Watcher {
         return waiting.length < this.#inFlightMax;
       },
     });
-    const [key, rangeEnd] = this.#range;
-    stream.create(
-      WatchCreateRequest.create({
-        key: bytesOf(key),
-        rangeEnd: bytesOf(rangeEnd),
-        startRevision: this.#nextRevision,
-        prevKv: this.#wantsPrevKv,
-        fragment: this.#allowsFragments,
-      }),
-    );
+    this.#connection = { process, stream, sides };
+    const { spec, next: startRevision } = this.#checker;
+    const progressNotify = this.#number % 4 !== 1;
+    stream.create(createRequestOf(spec, { startRevision, fragment: this.#allowsFragments, progressNotify }));
     const requestProgress = (): void => {
       scheduler.after(this.#rng.exponential(PROGRESS_REQUEST_MEAN_US), () => {
         if (!process.alive || watch !== this.#watches) return;
@@ -196,65 +229,21 @@ export class Watcher {
     const revision = response.header?.revision ?? 0;
     const place = this.#responses++;
     if (response.canceled) {
-      this.#compacted(response, ended);
+      // The watcher resumes from the compacted revision.
+      this.#checker.compacted(response);
+      ended("compacted");
       return;
     }
     if (response.created) {
       this.#isOpen = true;
-      this.#record("opened", this.#nextRevision, "", place);
+      this.#record("opened", this.#checker.next, "", place);
       return;
     }
-    const last = response.events.at(-1)?.kv?.modRevision ?? revision;
-    this.#expectChanges(response, last);
+    this.#checker.received(response);
+    if (response.watchId === STREAM_ID) this.#connection?.sides.progressed(response);
     for (const event of response.events)
       if (event.kv !== null && textOf(event.kv.key).startsWith(KEY_PREFIX)) this.#event(event, event.kv, place);
     if (response.events.length === 0) this.#record("progress", revision, "", place);
-    this.#nextRevision = Math.max(this.#nextRevision, last + 1);
-  }
-
-  /** Only a compaction may cancel a watch. The watcher then resumes from the compacted revision. */
-  #compacted({ compactRevision, cancelReason }: WatchResponse, ended: (reason: string) => void): void {
-    const known = this.#model.compactions.at(-1)?.revision ?? 0;
-    const isRight = compactRevision > this.#nextRevision && compactRevision <= known;
-    this.#world.check(isRight, "answer differs from the twin", () => {
-      const text = `${this.#name()} was canceled at ${this.#nextRevision}: ${cancelReason}`;
-      return `${text}, compacted at ${compactRevision}; the store is compacted at ${known}`;
-    });
-    this.#world.count("watches compacted");
-    this.#nextRevision = compactRevision;
-    ended("compacted");
-  }
-
-  /** A response must hold exactly the watched changes from the next revision up to `last`, in order. */
-  #expectChanges({ events }: WatchResponse, last: number): void {
-    let place = 0;
-    for (let revision = this.#nextRevision; revision <= last; revision++) {
-      for (const held of this.#model.changesAt(revision)) {
-        if (held.key < this.#range[0] || held.key >= this.#range[1]) continue;
-        const event = events[place++];
-        const isRight = event?.kv != null && this.#isSame(event, event.kv, held);
-        this.#world.check(isRight, "answer differs from the twin", () => {
-          const sent =
-            event === undefined ? "nothing more" : `${formatKeyValue(event.kv)} of revision ${event.kv?.modRevision}`;
-          const next = `${held.key} as ${formatKeyValue(held)} of revision ${revision}`;
-          return `${this.#name()} was sent ${sent} with revision ${last}, expected ${next}`;
-        });
-      }
-    }
-    this.#world.check(place === events.length, "answer differs from the twin", () => {
-      return `${this.#name()} was sent ${events.length} events up to revision ${last}, expected ${place}`;
-    });
-  }
-
-  /** Compares an event with the model. `prevKv` may be missing if it was compacted, and must otherwise match. */
-  #isSame({ type, prevKv }: Event, kv: KeyValue, held: ModelKeyValue): boolean {
-    const deletion = type === EventType.DELETE;
-    if (deletion ? held.version !== 0 || textOf(kv.key) !== held.key : !isSame(kv, held)) return false;
-    if (kv.modRevision !== held.modRevision || !this.#wantsPrevKv) return kv.modRevision === held.modRevision;
-    const before = this.#model.get(held.key, held.modRevision - 1);
-    return (
-      isSame(prevKv, before) || (prevKv === null && held.modRevision <= (this.#model.compactions.at(-1)?.revision ?? 0))
-    );
   }
 
   #event({ type, prevKv }: Event, kv: KeyValue, response: number): void {
@@ -280,7 +269,7 @@ export class Watcher {
   #closed(reason: string): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;
-    this.#record("closed", this.seenRevision, reason);
+    this.#record("closed", this.#checker.next - 1, reason);
   }
 
   #record(what: WatcherRecord["what"], revision: number, reason: string, response?: number): void {

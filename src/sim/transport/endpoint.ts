@@ -29,7 +29,7 @@ export interface EndpointParts {
   readonly checkers: TransportCheckers;
   readonly snapshotFaults: SnapshotFaults;
   readonly rng: Prng;
-  /** Shows messages to the network's listeners, and returns those that no fault drops. */
+  /** Counts messages, and returns those that no fault drops. */
   readonly leaving: (messages: readonly Message[]) => readonly Message[];
   readonly arrived: (messages: readonly Message[]) => void;
 }

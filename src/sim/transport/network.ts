@@ -81,7 +81,6 @@ export class TransportNetwork extends Network {
 
   override calm(): void {
     super.calm();
-    this.#paths.calm();
     this.#parts.tcp.calm();
   }
 

@@ -47,7 +47,6 @@ export class Paths {
   readonly #disturbedUntilUs: number[][];
   /** The blocked links that answer with a reset. */
   readonly #rejecting = new Set<Link>();
-  #isCalm = false;
 
   constructor(world: World, plan: TransportPlan, conditions: Conditions, machines: number) {
     this.#world = world;
@@ -59,19 +58,15 @@ export class Paths {
   }
 
   get isCalm(): boolean {
-    return this.#isCalm;
+    return this.#world.phase !== "faults";
   }
 
   /** Null if the rate has no limit. */
   get bytesPerSecond(): number | null {
     const { throttle } = this.#plan;
-    if (this.#isCalm || throttle === null) return null;
+    if (this.isCalm || throttle === null) return null;
     const sinceMs = this.#world.scheduler.nowUs / 1000 - throttle.atMs;
     return sinceMs >= 0 && sinceMs < throttle.durationMs ? throttle.bytesPerSecond : null;
-  }
-
-  calm(): void {
-    this.#isCalm = true;
   }
 
   blocked(from: number, to: number): void {

@@ -92,6 +92,8 @@ export class MachineDisk {
   failsSync = false;
   /** Called once, at a random point during the next sync. */
   duringSync: (() => void) | null = null;
+  /** Called at each rename, with the new name. */
+  renamed: (name: string) => void = () => {};
   readonly #plan: DiskPlan;
   readonly #scheduler: Scheduler;
   readonly #rng: Prng;
@@ -208,6 +210,7 @@ export class MachineDisk {
     const [source, target] = [this.#place(from), this.#place(to)];
     const moved = this.#find(from);
     if (moved === null) throw systemError("ENOENT", from);
+    this.renamed(to);
     if (source.parent === target.parent) {
       setNames(
         source.parent,

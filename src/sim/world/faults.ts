@@ -1,28 +1,50 @@
-/** Injects a scenario's faults. Each starts at its planned time and is undone at its end or at healing. */
+/** Injects a scenario's faults. Each starts at its planned time, and is undone at its end, a respite or healing. */
 import { unreachable } from "../../base/assert.ts";
+import type { Prng } from "../../base/prng.ts";
 import type { EtcdError } from "../../etcd/errors.ts";
-import type { Operator } from "../clients/operator.ts";
-import type { PlannedFault, SimFault, Target } from "../model.ts";
-import { LeaderHunt, type Undo } from "./leader-hunt.ts";
+import type { PlannedFault, SimFault, StrikeFault, Target } from "../model.ts";
+import { Recovery, type RecoveryParts } from "../recovery.ts";
+import { ActiveAim } from "./aim.ts";
 import type { Machine } from "./machine.ts";
 import type { Network } from "./network.ts";
-import { machineName, memberId, type World } from "./world.ts";
+import { type Cast, machineName, memberId, type Undo, type World } from "./world.ts";
+
+type Kind<Name extends SimFault["kind"]> = Extract<SimFault, { readonly kind: Name }>;
+
+/** Injects a fault, and returns the function that undoes it. */
+type Injection = () => Undo;
+
+export interface FaultParts extends RecoveryParts {
+  readonly machines: readonly Machine[];
+  readonly network: Network;
+}
+
+/** While a fault compacts the log, the store commits this often: the log keeps what the store has not made durable. */
+const COMMIT_US = 100_000;
 
 export class Faults {
+  readonly #parts: FaultParts;
   readonly #world: World;
   readonly #machines: readonly Machine[];
   readonly #network: Network;
-  readonly #operator: Operator;
+  readonly #rng: Prng;
+  /** The faults that have not begun, in the order of their times. */
+  readonly #planned: PlannedFault[];
+  /** How much longer than planned the respites have taken so far. */
+  #delayUs = 0;
   readonly #active = new Set<Undo>();
   readonly #counts = new Map<string, number>();
+  #recovery: Recovery | null = null;
   #healed = false;
 
-  constructor(world: World, machines: readonly Machine[], network: Network, operator: Operator) {
-    this.#world = world;
-    this.#machines = machines;
-    this.#network = network;
-    this.#operator = operator;
-    for (const planned of world.scenario.faults) world.scheduler.after(planned.atMs * 1000, () => this.#begin(planned));
+  constructor(parts: FaultParts) {
+    this.#parts = parts;
+    this.#world = parts.world;
+    this.#machines = parts.machines;
+    this.#network = parts.network;
+    this.#rng = parts.world.rng("targets");
+    this.#planned = parts.world.scenario.faults.toSorted((a, b) => a.atMs - b.atMs);
+    this.#scheduleNext();
   }
 
   /** Number of injected faults of each kind. */
@@ -30,23 +52,62 @@ export class Faults {
     return Object.fromEntries([...this.#counts].sort(([a], [b]) => (a < b ? -1 : 1)));
   }
 
-  /** Ends all faults, restarts stopped machines and makes the network reliable. */
+  /** Ends all faults for good. The world's phase is "healed" once the cluster has recovered. */
   heal(): void {
     this.#healed = true;
     this.#world.log("faults", () => "healing: all faults end");
+    this.#recover(null, () => {
+      this.#world.phase = "healed";
+    });
+  }
+
+  /** Ends the active faults, restarts stopped machines, makes the network reliable and waits for the recovery. */
+  #recover(isolated: Machine | null, done: () => void): void {
+    this.#recovery?.cancel();
+    this.#world.phase = "recovery";
     for (const undo of [...this.#active]) undo();
     this.#network.calm();
     for (const machine of this.#machines) machine.start();
+    const absence = isolated && { machine: isolated, end: this.#isolate(isolated, "both", false) };
+    this.#recovery = new Recovery(this.#parts, absence, () => {
+      this.#world.log("faults", () => "the cluster has recovered");
+      done();
+    });
   }
 
-  #begin({ number, durationMs, fault }: PlannedFault): void {
-    if (this.#healed) return;
-    const inject = this.#inject(fault, number);
-    if (inject === null) return;
-    const kind = fault.kind === "cut" ? `cut: ${fault.shape}` : fault.kind;
-    this.#counts.set(kind, (this.#counts.get(kind) ?? 0) + 1);
-    this.#world.log("faults", () => `#${number} for ${durationMs} ms: ${describe(fault)}`);
-    const revert = inject();
+  #scheduleNext(): void {
+    const planned = this.#planned.shift();
+    if (planned === undefined) return;
+    const { scheduler } = this.#world;
+    scheduler.after(Math.max(0, planned.atMs * 1000 + this.#delayUs - scheduler.nowUs), () => {
+      if (this.#healed) return;
+      const { fault } = planned;
+      if (fault.kind === "respite") this.#respite(planned, fault);
+      else {
+        this.#begin(planned, fault);
+        this.#scheduleNext();
+      }
+    });
+  }
+
+  #respite({ number, durationMs }: PlannedFault, fault: Kind<"respite">): void {
+    const world = this.#world;
+    const startUs = world.scheduler.nowUs;
+    const isolated = fault.isolated === null ? null : this.#find(fault.isolated, null);
+    this.#count(fault);
+    world.log("faults", () => `#${number}: ${describe(fault, () => isolated?.name ?? "no member")}`);
+    this.#recover(isolated, () => {
+      this.#delayUs += Math.max(0, world.scheduler.nowUs - startUs - durationMs * 1000);
+      world.phase = "faults";
+      this.#network.resume();
+      this.#scheduleNext();
+    });
+  }
+
+  #begin({ number, durationMs }: PlannedFault, fault: Exclude<SimFault, Kind<"respite">>): void {
+    const label = `#${number} for ${durationMs} ms`;
+    const revert = fault.kind === "aim" ? this.#aim(number, label, fault) : this.#strike(label, fault, null);
+    if (revert === null) return;
     const undo = (): void => {
       if (!this.#active.delete(undo)) return;
       this.#world.log("faults", () => `#${number} ends`);
@@ -56,33 +117,71 @@ export class Faults {
     this.#world.scheduler.after(durationMs * 1000, undo);
   }
 
-  /** Returns a function that injects the fault, or null if it has no valid target. */
-  #inject(fault: SimFault, number: number): (() => Undo) | null {
-    if (fault.kind === "cut") return fault.links.length === 0 ? null : () => this.#cut(fault);
-    if (fault.kind === "isolate-leader") return this.#isolateLeader(fault);
-    if (fault.kind === "hunt-leaders") return () => this.#hunt(number);
-    if (fault.kind === "membership") return this.#change(fault);
-    if (fault.kind === "transfer") return this.#transfer(fault.target);
-    if (fault.kind === "blackout") return () => this.#blackout();
-    if (fault.kind === "picky-loss") return () => this.#network.lose(fault.lost, fault.probability);
-    if (fault.kind === "storm") {
+  #aim(number: number, label: string, fault: Kind<"aim">): Undo {
+    this.#count(fault);
+    this.#world.log("faults", () => `${label}: ${describe(fault, targetName)}`);
+    const aim = new ActiveAim(this.#world, fault, this.#world.rng(`aim ${number}`), (strike, cast) => {
+      const undo = this.#strike(`#${number} strikes`, strike, cast);
+      if (undo === null || undo === NOTHING_TO_UNDO) return undo;
       return () => {
-        this.#network.storm(fault.dropProbability);
-        return () => this.#network.storm(0);
+        this.#world.log("faults", () => `#${number} ends its strike at ${machineName(cast.subject)}`);
+        undo();
       };
-    }
-    const machine = this.#find(fault.target);
-    return machine === null ? null : this.#injectInto(machine, fault);
+    });
+    return () => aim.end();
   }
 
-  #injectInto(
-    machine: Machine,
-    fault: Exclude<Extract<SimFault, { readonly target: Target }>, { readonly kind: "transfer" }>,
-  ): (() => Undo) | null {
-    const { disk } = machine;
+  /** Returns null if the fault has no valid target. */
+  #strike(label: string, fault: StrikeFault, cast: Cast | null): Undo | null {
+    const machine = "target" in fault ? this.#find(fault.target, cast) : null;
+    const inject = "target" in fault ? machine && this.#injectionInto(machine, fault) : this.#injection(fault, cast);
+    if (inject === null) return null;
+    this.#count(fault);
+    const nameOf = (target: Target): string =>
+      `${machine?.name}${typeof target === "number" ? "" : `, ${targetName(target)}`}`;
+    this.#world.log("faults", () => `${label}: ${describe(fault, nameOf)}`);
+    return inject();
+  }
+
+  #count(fault: SimFault): void {
+    const isOfLeader = fault.kind === "isolate" && fault.target === "leader";
+    const kind = fault.kind === "cut" ? `cut: ${fault.shape}` : isOfLeader ? "isolate-leader" : fault.kind;
+    this.#counts.set(kind, (this.#counts.get(kind) ?? 0) + 1);
+  }
+
+  #injection(fault: Exclude<StrikeFault, { readonly target: Target }>, cast: Cast | null): Injection | null {
     switch (fault.kind) {
+      case "cut":
+        return fault.links.length === 0 ? null : () => this.#cut(fault);
+      case "membership":
+        return this.#change(fault, cast);
+      case "blackout":
+        return () => this.#blackout();
+      case "picky-loss":
+        return () => this.#network.lose(fault.lost, fault.probability);
+      case "storm":
+        return () => {
+          this.#network.storm(fault.dropProbability);
+          return () => this.#network.storm(0);
+        };
+      default:
+        return unreachable(fault);
+    }
+  }
+
+  #injectionInto(machine: Machine, fault: Extract<StrikeFault, { readonly target: Target }>): Injection | null {
+    const { disk, process } = machine;
+    switch (fault.kind) {
+      case "isolate":
+        return this.#machines.length === 1 ? null : () => this.#isolate(machine, fault.direction, fault.holds);
+      case "transfer":
+        return this.#transfer(machine.number);
+      case "burst":
+        return once(() => this.#parts.clients.burst(machine, fault.of));
+      case "replay":
+        return process && once(() => machine.run(process, () => machine.tap.replay()));
       case "crash":
-        return machine.process === null ? null : () => crash(machine, fault.how);
+        return process === null ? null : () => crash(machine, fault.how);
       case "pause":
         return () => pause(machine);
       case "slow-disk":
@@ -107,18 +206,15 @@ export class Faults {
           };
         };
       case "wall-jump":
-        return () => {
-          machine.clock.jump(fault.byMs);
-          return () => {};
-        };
+        return once(() => machine.clock.jump(fault.byMs));
       case "compact-log":
-        return () => machine.logCompactions.force(fault.catchUpEntries);
+        return () => this.#compactLog(machine, fault.catchUpEntries);
       default:
         return unreachable(fault);
     }
   }
 
-  #cut({ links, holds, flapMs }: Extract<SimFault, { readonly kind: "cut" }>): Undo {
+  #cut({ links, holds, flapMs }: Kind<"cut">): Undo {
     let cut = false;
     let over = false;
     const set = (wanted: boolean): void => {
@@ -141,9 +237,18 @@ export class Faults {
     };
   }
 
-  #isolateLeader({ direction, holds }: Extract<SimFault, { readonly kind: "isolate-leader" }>): (() => Undo) | null {
-    const leader = this.#find("leader");
-    return leader === null || this.#machines.length === 1 ? null : () => this.#isolate(leader, direction, holds);
+  #compactLog(machine: Machine, catchUpEntries: number): Undo {
+    const release = machine.logCompactions.force(catchUpEntries);
+    const commit = (): void => {
+      const { process } = machine;
+      if (process !== null) machine.run(process, () => machine.isServing && void machine.storage?.buffer.commit());
+      next = this.#world.scheduler.after(COMMIT_US, commit);
+    };
+    let next = this.#world.scheduler.after(COMMIT_US, commit);
+    return () => {
+      next.action = null;
+      release();
+    };
   }
 
   #isolate({ number }: Machine, direction: "both" | "in" | "out", holds: boolean): Undo {
@@ -154,29 +259,14 @@ export class Faults {
     return this.#cut({ kind: "cut", shape: "symmetric", links, flapMs: 0, holds });
   }
 
-  #hunt(number: number): Undo {
-    const rng = this.#world.rng(`hunt ${number}`);
-    const hunt = new LeaderHunt(this.#world, this.#network, rng, (machineNumber) => {
-      const leader = this.#machines[machineNumber] as Machine;
-      this.#world.log("faults", () => `targeting the new leader ${leader.name}`);
-      const how = rng.float();
-      if (how < 0.6) return this.#isolate(leader, rng.pick(["both", "out"]), false);
-      return how < 0.85 ? pause(leader) : crash(leader, "kill");
-    });
-    return () => hunt.end();
+  #change({ change, leader, via }: Kind<"membership">, cast: Cast | null): Injection | null {
+    const recipient = via === undefined ? null : this.#find(via, cast);
+    const begin = this.#parts.operator.begin(change, leader ? this.#leader() : null, recipient ?? undefined);
+    return begin && once(begin);
   }
 
-  #change({ change, leader }: Extract<SimFault, { readonly kind: "membership" }>): (() => Undo) | null {
-    const begin = this.#operator.begin(change, leader ? this.#find("leader") : null);
-    if (begin === null) return null;
-    return () => {
-      begin();
-      return () => {};
-    };
-  }
-
-  #transfer(target: number): (() => Undo) | null {
-    const leader = this.#find("leader");
+  #transfer(target: number): Injection | null {
+    const leader = this.#leader();
     const process = leader?.process;
     const member = leader?.member;
     if (leader === null || process == null || member == null || leader.number === target) return null;
@@ -184,10 +274,12 @@ export class Faults {
       this.#world.count(error === null ? "transfers done" : "transfers failed");
       this.#world.log("faults", () => `transfer to ${machineName(target)}: ${error?.message ?? "done"}`);
     };
-    return () => {
-      leader.run(process, () => void member.moveLeader(memberId(target)).then(ended));
-      return () => {};
-    };
+    return once(() =>
+      leader.run(process, () => {
+        this.#world.reach("leadership transfer", leader.number, target);
+        void member.moveLeader(memberId(target)).then(ended);
+      }),
+    );
   }
 
   #blackout(): Undo {
@@ -197,8 +289,17 @@ export class Faults {
     };
   }
 
-  #find(target: Target): Machine | null {
-    if (target !== "leader") return this.#machines[target] ?? null;
+  #find(target: Target, cast: Cast | null): Machine | null {
+    if (target === "leader") return this.#leader();
+    if (target === "last voter") return this.#parts.operator.voters.at(-1) ?? null;
+    if (target !== "follower")
+      return this.#machines[typeof target === "number" ? target : (cast?.[target] ?? -1)] ?? null;
+    const leader = this.#leader();
+    const followers = this.#parts.operator.members.filter((machine) => machine !== leader);
+    return followers.length === 0 ? leader : this.#rng.pick(followers);
+  }
+
+  #leader(): Machine | null {
     let leader: Machine | null = null;
     let newest = -1;
     for (const machine of this.#machines) {
@@ -211,12 +312,21 @@ export class Faults {
   }
 }
 
+const NOTHING_TO_UNDO: Undo = () => {};
+
+function once(action: () => void): Injection {
+  return () => {
+    action();
+    return NOTHING_TO_UNDO;
+  };
+}
+
 function pause(machine: Machine): Undo {
   machine.pause();
   return () => machine.resume();
 }
 
-function crash(machine: Machine, how: Extract<SimFault, { readonly kind: "crash" }>["how"]): Undo {
+function crash(machine: Machine, how: Kind<"crash">["how"]): Undo {
   const { disk } = machine;
   let over = false;
   if (how === "stop") machine.stop();
@@ -233,7 +343,7 @@ function crash(machine: Machine, how: Extract<SimFault, { readonly kind: "crash"
   };
 }
 
-function describe(fault: SimFault): string {
+function describe(fault: SimFault, nameOf: (target: Target) => string): string {
   switch (fault.kind) {
     case "cut": {
       const links = fault.links.map(([from, to]) => `${machineName(from)}>${machineName(to)}`).join(" ");
@@ -243,31 +353,38 @@ function describe(fault: SimFault): string {
     case "membership":
       return `${fault.change}${fault.leader ? " (the leader)" : ""}`;
     case "transfer":
-      return `transfer leadership to ${machineName(fault.target)}`;
-    case "isolate-leader":
-      return `isolate the leader (${fault.direction})${fault.holds ? ", messages delayed" : ""}`;
+      return `transfer leadership to ${nameOf(fault.target)}`;
+    case "aim":
+      return `at the transition "${fault.at}": ${fault.strikes.map((strike) => describe(strike, nameOf)).join("; ")}`;
+    case "respite":
+      return `respite: all faults end${fault.isolated === null ? "" : `, but ${nameOf(fault.isolated)} is isolated`}`;
+    case "burst":
+      return `send a burst (${fault.of}) to ${nameOf(fault.target)}`;
+    case "replay":
+      return `deliver old messages again to ${nameOf(fault.target)}`;
+    case "isolate":
+      return `isolate ${nameOf(fault.target)} (${fault.direction})${fault.holds ? ", messages delayed" : ""}`;
     case "crash":
-      return `crash ${targetName(fault.target)} (${fault.how})`;
+      return `crash ${nameOf(fault.target)} (${fault.how})`;
     case "blackout":
-    case "hunt-leaders":
       return fault.kind;
     case "pause":
     case "full-disk":
     case "failed-sync":
-      return `${fault.kind} ${targetName(fault.target)}`;
+      return `${fault.kind} ${nameOf(fault.target)}`;
     case "slow-disk":
-      return `slow-disk ${targetName(fault.target)} (${fault.factor}x)`;
+      return `slow-disk ${nameOf(fault.target)} (${fault.factor}x)`;
     case "wall-jump":
-      return `wall-jump ${targetName(fault.target)} ${fault.byMs === null ? "back to process start" : `by ${fault.byMs} ms`}`;
+      return `wall-jump ${nameOf(fault.target)} ${fault.byMs === null ? "back to process start" : `by ${fault.byMs} ms`}`;
     case "picky-loss":
       return `drop ${fault.lost} messages with probability ${fault.probability}`;
     case "storm":
       return `drop packets with probability ${fault.dropProbability}`;
     case "compact-log":
-      return `compact the log of ${targetName(fault.target)}, keeping ${fault.catchUpEntries} entries`;
+      return `compact the log of ${nameOf(fault.target)}, keeping ${fault.catchUpEntries} entries`;
   }
 }
 
 function targetName(target: Target): string {
-  return target === "leader" ? "the leader" : machineName(target);
+  return typeof target === "number" ? machineName(target) : `${target === "follower" ? "a" : "the"} ${target}`;
 }

@@ -14,18 +14,24 @@ import type { MemberOptions } from "../../etcd/member/options.ts";
 import { type MemberStorage, openStorage, storageWith } from "../../etcd/member/storage.ts";
 import type { ClusterMember, Configuration, Identity, Message } from "../../etcd/model.ts";
 import { AutoCompaction } from "../../etcd/service/auto-compaction.ts";
+import { ClusterService } from "../../etcd/service/cluster.ts";
 import { KvService } from "../../etcd/service/kv.ts";
 import { LeaseService } from "../../etcd/service/lease.ts";
 import type { MutationHooks } from "../../etcd/service/mutation-hooks.ts";
 import { takeStartNumber } from "../../etcd/wal/start-number.ts";
 import type { AppendDone } from "../../etcd/wal/wal.ts";
+import type { Batch } from "../checkers/known-log.ts";
 import type { RaftSafety } from "../checkers/raft-safety.ts";
+import { isCompactionFinished } from "../checkers/store-contents.ts";
 import type { MemberApi } from "../model.ts";
 import { MachineClock } from "./clock.ts";
 import { isDiskError, MachineDisk } from "./disk.ts";
+import { withLateCommits } from "./late-commits.ts";
 import { LogCompactions } from "./log-compactions.ts";
 import type { Network } from "./network.ts";
+import type { MemberObserver, Observed } from "./observer.ts";
 import type { NetworkPort, NetworkProcess } from "./streams.ts";
+import { TransportTap } from "./transport-tap.ts";
 import { machineName, memberId, type World } from "./world.ts";
 
 const CLUSTER = 0xfa017n as ClusterId;
@@ -34,6 +40,12 @@ const REQUEST_MAX_BYTES = 1536 * 1024;
 const PREALLOCATE_BYTES = 16 * 1024;
 /** Maximum delay of a callback that the member schedules for its next event loop turn. */
 const TURN_US = 20;
+/** Cap on the delay of a commit of the store, on a slow disk. */
+const VISIBLE_MAX_MS = 1_500;
+/** The length of a turn beside other long work, as a share of one between slices. Such work takes many more turns. */
+const BUSY_TURN_SHARE = 0.2;
+/** A pause costs a process this many heartbeat intervals at most: one late tick, and half the wait for the next. */
+const PAUSE_HEARTBEATS = 1.5;
 /** Mean delay before the supervisor restarts a process that exited. */
 const RESTART_MEAN_US = 500_000;
 
@@ -42,13 +54,18 @@ export interface MachineParts {
   readonly safety: RaftSafety;
   readonly network: () => Network;
   readonly hooks: MutationHooks;
+  readonly observers: readonly MemberObserver[];
 }
 
 /** One incarnation of the process, from start to exit. */
 export class Process implements NetworkProcess {
   alive = true;
   paused = false;
+  pausedAtUs = 0;
   resumedAtUs = 0;
+  /** Whether a graceful shutdown has been asked for, and whether it has reached `Member.stop`. */
+  isLeaving = false;
+  isStopping = false;
   /** Callbacks that became due while the process was paused. */
   readonly deferred: (() => void)[] = [];
   /** Called when the process exits. */
@@ -63,13 +80,14 @@ export class Process implements NetworkProcess {
   api: MemberApi | null = null;
 }
 
-export class Machine implements NetworkPort {
+export class Machine implements NetworkPort, Observed {
   readonly name: string;
   readonly number: number;
   readonly disk: MachineDisk;
   readonly clock: MachineClock;
   readonly logCompactions: LogCompactions;
   readonly addresses: Set<string>;
+  readonly tap: TransportTap;
   readonly #parts: MachineParts;
   readonly #rng: Prng;
   #process: Process | null = null;
@@ -78,7 +96,8 @@ export class Machine implements NetworkPort {
    * do.
    */
   #touched = false;
-  #restartAfterUs: number | null = null;
+  #hasRun = false;
+  #skippedUs = 0;
   /** The machine's --initial-cluster; null for a spare that has not been added. */
   #initialCluster: readonly ClusterMember[] | null = null;
   #isRetired = false;
@@ -95,6 +114,10 @@ export class Machine implements NetworkPort {
     this.logCompactions = new LogCompactions(scenario.logCompaction);
     this.disk = new MachineDisk(scenario.disk, scheduler, world.rng(`disk ${number}`));
     this.clock = new MachineClock(scheduler, scenario.clockRates[number] ?? 1);
+    this.tap = new TransportTap(this, world, parts.observers);
+    this.disk.renamed = (name) => {
+      if (name.endsWith(".wal")) world.reach("new WAL segment", number);
+    };
   }
 
   get process(): Process | null {
@@ -103,6 +126,10 @@ export class Machine implements NetworkPort {
 
   get member(): Member | null {
     return this.#process?.member ?? null;
+  }
+
+  get runningUs(): number {
+    return this.#parts.world.scheduler.nowUs - this.#skippedUs;
   }
 
   get isServing(): boolean {
@@ -143,7 +170,11 @@ export class Machine implements NetworkPort {
     if (!this.#touched) return;
     this.#touched = false;
     const member = this.#process?.member;
-    if (member != null) this.#parts.safety.observe(this.number, member, this.#stored());
+    if (member == null) return;
+    const { status, configuration } = member;
+    const { safety, observers } = this.#parts;
+    safety.observe(this.number, { status, configuration }, this.#stored());
+    for (const observer of observers) observer.observed?.(this, member, status);
   }
 
   #stored(): number {
@@ -167,12 +198,17 @@ export class Machine implements NetworkPort {
     if (this.#process !== null) this.crash("kill");
   }
 
+  /** Starts a process unless one is running. If one is shutting down, the new one follows it. */
   start(): void {
+    if (this.#process?.isLeaving === true)
+      this.#process.onEnd.add(() => void this.#parts.world.scheduler.after(1, () => this.start()));
     if (this.#process !== null || this.#isRetired || !this.isKnown) return;
     const process = new Process();
     this.#process = process;
     this.#parts.world.log(this.name, () => "starts");
-    void this.#open(process).catch((error: unknown) => this.#startFailed(process, error));
+    if (this.#hasRun) this.#parts.world.reach("recovery", this.number);
+    this.#hasRun = true;
+    void this.#open(process).catch((error: unknown) => this.#failed(process, "start", error));
   }
 
   /** Ends the process at once. With "power", unsynced writes may be lost. */
@@ -186,26 +222,31 @@ export class Machine implements NetworkPort {
     this.#gone(how === "power" ? "power" : "exit");
   }
 
-  /** Shuts down gracefully. A paused or starting process is killed instead. */
+  /** Shuts down gracefully, as the server does. A paused, starting or stopping process is killed instead. */
   stop(): void {
     const process = this.#process;
-    if (process?.member == null || process.paused) {
+    if (process?.member == null || process.paused || process.isLeaving) {
       this.crash("kill");
       return;
     }
     this.#parts.world.log(this.name, () => "stops");
     const { member } = process;
-    this.run(process, () => {
-      void member.stop().then(() => {
-        if (process.alive) this.#gone();
-      });
-    });
+    const shutDown = async (): Promise<void> => {
+      await member.prepareShutdown();
+      if (!process.alive) return;
+      process.isStopping = true;
+      await member.stop();
+      if (process.alive) this.#gone();
+    };
+    process.isLeaving = true;
+    this.run(process, () => void shutDown().catch((error: unknown) => this.#failed(process, "stop", error)));
   }
 
   pause(): void {
     if (this.#process === null || this.#process.paused) return;
     this.#parts.world.log(this.name, () => "is paused");
     this.#process.paused = true;
+    this.#process.pausedAtUs = this.#parts.world.scheduler.nowUs;
   }
 
   /** Resumes a paused process. Its deferred callbacks run in random order. */
@@ -215,7 +256,12 @@ export class Machine implements NetworkPort {
     const waiting = process.deferred.splice(0);
     this.#parts.world.log(this.name, () => `resumes with ${waiting.length} deferred callbacks`);
     process.paused = false;
-    process.resumedAtUs = this.#parts.world.scheduler.nowUs;
+    const { scheduler, scenario } = this.#parts.world;
+    process.resumedAtUs = scheduler.nowUs;
+    this.#skippedUs += Math.max(
+      0,
+      scheduler.nowUs - process.pausedAtUs - PAUSE_HEARTBEATS * scenario.heartbeatMs * 1000,
+    );
     for (let last = waiting.length - 1; last > 0; last--) {
       const other = this.#rng.below(last + 1);
       [waiting[last], waiting[other]] = [waiting[other] as () => void, waiting[last] as () => void];
@@ -241,8 +287,7 @@ export class Machine implements NetworkPort {
   #exited(reason: string): void {
     this.#parts.world.log(this.name, () => `exits: ${reason}`);
     this.#gone();
-    this.#restartAfterUs = 100_000 + this.#rng.exponential(RESTART_MEAN_US);
-    this.#parts.world.scheduler.after(this.#restartAfterUs, () => this.start());
+    this.#parts.world.scheduler.after(100_000 + this.#rng.exponential(RESTART_MEAN_US), () => this.start());
   }
 
   /** The member has learnt that it was removed, and exits for good. */
@@ -256,11 +301,11 @@ export class Machine implements NetworkPort {
     this.retire();
   }
 
-  #startFailed(process: Process, error: unknown): void {
+  #failed(process: Process, to: "start" | "stop", error: unknown): void {
     if (!process.alive) return;
     const text = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
     if (isDiskError(error)) this.#exited(text);
-    else this.#parts.world.fail("restart", `${this.name} failed to start: ${text}`);
+    else this.#parts.world.fail(to === "start" ? "restart" : "assertion", `${this.name} failed to ${to}: ${text}`);
   }
 
   async #open(process: Process): Promise<void> {
@@ -276,11 +321,22 @@ export class Machine implements NetworkPort {
       identity,
       bootstrap: this.number < world.scenario.members ? bootstrapStateOf(initialMembers) : null,
       clock,
-      openBackend: (name) => openMemoryBackend(disk, name),
+      openBackend: async (name) => {
+        const backend = await openMemoryBackend(disk, name);
+        const { visibleMs } = world.scenario.disk;
+        return visibleMs === undefined
+          ? backend
+          : withLateCommits(backend, clock, () =>
+              Math.min(this.#rng.exponential(visibleMs) * this.disk.slowness, VISIBLE_MAX_MS),
+            );
+      },
       failed: (error) => process.member?.fail(error),
       segmentMaxBytes: world.scenario.disk.segmentMaxBytes,
       preallocateBytes: PREALLOCATE_BYTES,
       commitMs: world.scenario.logCompaction.commitMs,
+      ...(world.scenario.disk.commitOperations !== undefined && {
+        maxOperations: world.scenario.disk.commitOperations,
+      }),
       ...(world.scenario.slices !== null && { maxBytes: world.scenario.slices.knobs.bufferBytes }),
     });
     const startNumber = await takeStartNumber(disk, this.clock.wallMs());
@@ -300,10 +356,16 @@ export class Machine implements NetworkPort {
     process.storage = opened;
     safety.restarted(this.number, options.storage);
     safety.storeRecovered(this.number, opened.buffer, opened.buffer.durableBase?.index ?? 0);
+    for (const observer of this.#parts.observers) observer.started?.(this);
+    this.#serve(process, options);
+  }
+
+  #serve(process: Process, options: MemberOptions): void {
+    const { world, hooks } = this.#parts;
     const member = new Member(options);
     const requests = new KvService(member, null);
     process.member = member;
-    const { electionMs } = options;
+    const { clock, electionMs, learnersMax = Number.POSITIVE_INFINITY } = options;
     process.api = {
       kv: hooks.requests?.(requests, member) ?? requests,
       leases: new LeaseService(hooks.lessor?.(member) ?? member, {
@@ -313,6 +375,7 @@ export class Machine implements NetworkPort {
         checkQuota: () => null,
       }),
       maintenance: requests,
+      cluster: new ClusterService({ member, clock, connectedSince: () => null, isStrict: false, learnersMax }),
     };
     const retention = world.scenario.history?.retention ?? null;
     if (retention !== null) new AutoCompaction({ member, requests, clock, trace: this.#trace(), retention });
@@ -333,10 +396,12 @@ export class Machine implements NetworkPort {
       heartbeatMs: scenario.heartbeatMs,
       electionMs: scenario.electionMs,
       requestMaxBytes: REQUEST_MAX_BYTES,
-      transport: this.#parts.network().transportFor({ ...own, process, trace: this.#trace() }),
+      transport: this.tap.wrap(this.#parts.network().transportFor({ ...own, process, trace: this.#trace() })),
       trace: this.#trace(),
       prng: this.#rng.fork(),
       raftLimits: scenario.limits,
+      ...(scenario.learnersMax !== undefined && { learnersMax: scenario.learnersMax }),
+      ...(scenario.load.progressMs !== undefined && { watchProgressMs: scenario.load.progressMs }),
       ...(scenario.slices !== null && { knobs: scenario.slices.knobs }),
       soon: (turn) => this.#soon(process, turn),
       removed: () => this.#removed(),
@@ -355,11 +420,13 @@ export class Machine implements NetworkPort {
   /** Schedules an event loop turn. Between an entry's slices, turns take longer, and the machine may crash instead. */
   #soon(process: Process, turn: () => void): void {
     const { world } = this.#parts;
-    const { slices, healMs } = world.scenario;
+    const { slices } = world.scenario;
     const plan = process.member?.isBetweenSlices === true ? slices : null;
-    const delayUs = plan === null ? this.#rng.below(TURN_US) : this.#rng.exponential(plan.pauseMs * 1000);
+    const share = plan !== null ? 1 : slices !== null && isBusy(process) ? BUSY_TURN_SHARE : 0;
+    const delayUs =
+      share === 0 ? this.#rng.below(TURN_US) : this.#rng.exponential(share * (slices?.pauseMs ?? 0) * 1000);
     const step = (): void => {
-      const mayCrash = plan !== null && process.member?.isBetweenSlices && world.scheduler.nowUs < healMs * 1000;
+      const mayCrash = plan !== null && process.member?.isBetweenSlices && world.phase === "faults";
       if (mayCrash && this.#rng.float() < plan.crashProbability) this.#crashBetweenSlices();
       else this.#changes(turn);
     };
@@ -373,9 +440,13 @@ export class Machine implements NetworkPort {
     this.#exited("crashed between the slices of an entry");
   }
 
-  /** Wraps the member's storage to report its writes and syncs to the safety checker. */
+  /** Wraps the member's storage to report its writes, syncs and transitions. */
   #storage(storage: MemberStorage): MemberStorage {
-    const { safety, world } = this.#parts;
+    const { safety, world, observers } = this.#parts;
+    const written = (batch: Batch): void => {
+      const replaces = safety.written(this.number, batch);
+      for (const observer of observers) observer.written?.(this, batch, replaces);
+    };
     const synced = (done: AppendDone): AppendDone => {
       return (error) => {
         if (error === null) safety.synced(this.number);
@@ -384,17 +455,22 @@ export class Machine implements NetworkPort {
     };
     return storageWith(storage, {
       append: (batch, done) => {
-        safety.written(this.number, { snapshot: null, ...batch });
+        written({ snapshot: null, ...batch });
         storage.append(batch, synced(done));
       },
       compact: (before, done) => {
         const base = storage.compact(before, synced(done));
         if (base === null) return null;
         this.logCompactions.count(world, this.#circumstances());
-        safety.written(this.number, { snapshot: { kind: "made", base }, hardState: null, entries: [] });
+        written({ snapshot: { kind: "made", base }, hardState: null, entries: [] });
         return base;
       },
+      copyStore: () => {
+        world.reach("snapshot copy", this.number);
+        return storage.copyStore();
+      },
       install: async (record) => {
+        world.reach("snapshot installation", this.number);
         safety.installing(this.number, record.base);
         world.log(this.name, () => `installs a snapshot of entry ${record.base.index}`);
         await storage.install(record);
@@ -425,6 +501,15 @@ export class Machine implements NetworkPort {
     };
     return { debug: () => {}, info: write, warn: write, error: write };
   }
+}
+
+/** Whether the member has work that takes many turns. If turns took no time, nothing could happen between them. */
+function isBusy({ member, storage }: Process): boolean {
+  if (member === null || storage === null) return false;
+  const { store, backlog, watches } = member;
+  return (
+    store.generation === null || backlog.length > 0 || watches.behindCount > 0 || !isCompactionFinished(storage.buffer)
+  );
 }
 
 function textOf({ voters, learners }: Configuration): string {

@@ -1,5 +1,5 @@
 /**
- * The simulated network between members: its faults and its listeners. `MessageNetwork` carries the traffic as a model,
+ * The simulated network between members: its faults and its counters. `MessageNetwork` carries the traffic as a model,
  * and `TransportNetwork` with the production transport. Both meet a member at its `ClusterTransport`, so code that must
  * see snapshots or requests in every seed belongs at that interface, and not into one of the two.
  */
@@ -22,12 +22,6 @@ const QUIET: NetworkPlan = {
   splitProbability: 0,
   breakProbability: 0,
 };
-
-/** `sent` is called for every message, including those that are then lost. */
-export interface NetworkListener {
-  sent(message: Message): void;
-  arrived(message: Message): void;
-}
 
 /** A process that needs a transport. */
 export interface NetworkUser {
@@ -52,7 +46,6 @@ export abstract class Network {
   protected plan: NetworkPlan;
   protected stormDropProbability = 0;
   readonly #links: readonly (readonly Link[])[];
-  readonly #listeners = new Set<NetworkListener>();
   readonly #losses = new Set<{ readonly lost: LostKind; readonly probability: number }>();
 
   constructor(world: World, ports: readonly NetworkPort[]) {
@@ -96,12 +89,6 @@ export abstract class Network {
     this.stormDropProbability = dropProbability;
   }
 
-  /** Adds a listener until the returned function is called. */
-  listen(listener: NetworkListener): () => void {
-    this.#listeners.add(listener);
-    return () => void this.#listeners.delete(listener);
-  }
-
   /** Drops messages of one kind with this probability, until the returned function is called. */
   lose(lost: LostKind, probability: number): () => void {
     const loss = { lost, probability };
@@ -109,10 +96,15 @@ export abstract class Network {
     return () => void this.#losses.delete(loss);
   }
 
-  /** Makes the network reliable, for the time after healing. */
+  /** Makes the network reliable, for a respite or the time after healing. */
   calm(): void {
     this.plan = QUIET;
     this.stormDropProbability = 0;
+  }
+
+  /** Ends `calm`. */
+  resume(): void {
+    this.plan = this.world.scenario.network;
   }
 
   protected link(from: number, to: number): Link {
@@ -120,7 +112,6 @@ export abstract class Network {
   }
 
   protected sent(messages: readonly Message[]): void {
-    for (const { sent } of this.#listeners) messages.forEach(sent);
     this.world.count("messages", messages.length);
   }
 
@@ -132,7 +123,6 @@ export abstract class Network {
   protected arrived(packet: readonly Message[]): void {
     if (this.world.isTracing) this.logPacket(packet, "");
     for (const message of packet) this.#observe(message);
-    for (const { arrived } of this.#listeners) packet.forEach(arrived);
   }
 
   #isPicked(message: Message): boolean {

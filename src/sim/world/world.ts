@@ -4,10 +4,25 @@ import type { MemberId } from "../../base/ids.ts";
 import { namedPrng } from "../../base/named-prng.ts";
 import type { Prng } from "../../base/prng.ts";
 import { type FailureKind, failureLabel, type Scenario, type SeedFailure } from "../model.ts";
+import type { Transition } from "../situations.ts";
 import { Scheduler } from "./scheduler.ts";
 
 /** Receives the trace line by line; null disables tracing. */
 export type TraceSink = ((line: string) => void) | null;
+
+export type Undo = () => void;
+
+/** The machines that take part in a transition. */
+export interface Cast {
+  readonly subject: number;
+  readonly peer: number | null;
+}
+
+/**
+ * Faults occur only in the first phase. In a recovery, the clients are silent as well, and it leads back to the faults
+ * or on to "healed". The clients stop in the last phase.
+ */
+export type Phase = "faults" | "recovery" | "healed" | "ending";
 
 /** Maximum number of events, to stop a livelocked simulation. No healthy seed comes close to it. */
 const EVENTS_MAX = 5_000_000;
@@ -16,7 +31,9 @@ export class World {
   readonly scenario: Scenario;
   readonly scheduler: Scheduler;
   readonly isTracing: boolean;
+  phase: Phase = "faults";
   readonly #trace: TraceSink;
+  readonly #listeners = new Map<Transition, Set<(cast: Cast) => void>>();
   readonly #coverage = new Map<string, number>();
   #failure: SeedFailure | null = null;
   #digest = 0;
@@ -44,6 +61,23 @@ export class World {
     return this.#failure !== null;
   }
 
+  /** Whether the regular clients send requests. */
+  get hasLoad(): boolean {
+    return this.phase === "faults" || this.phase === "healed";
+  }
+
+  /** Reports that a member has reached a transition. It is in the middle of a step, so listeners must not act yet. */
+  reach(transition: Transition, subject: number, peer: number | null = null): void {
+    const listeners = this.#listeners.get(transition);
+    if (listeners !== undefined) for (const listener of listeners) listener({ subject, peer });
+  }
+
+  onTransition(transition: Transition, listener: (cast: Cast) => void): Undo {
+    const listeners = this.#listeners.get(transition) ?? new Set();
+    this.#listeners.set(transition, listeners.add(listener));
+    return () => void listeners.delete(listener);
+  }
+
   rng(consumer: string): Prng {
     return namedPrng(this.scenario.seed, consumer);
   }
@@ -64,9 +98,13 @@ export class World {
     try {
       action();
     } catch (error) {
-      this.fail("assertion", `${who}: ${error instanceof Error ? `${error.name}: ${error.message}` : String(error)}`);
+      this.threw(who, error);
     }
     if (this.scheduler.eventsTotal > EVENTS_MAX) this.fail("not live", `${EVENTS_MAX} events without finishing`);
+  }
+
+  threw(who: string, error: unknown): void {
+    this.fail("assertion", `${who}: ${error instanceof Error ? `${error.name}: ${error.message}` : String(error)}`);
   }
 
   count(what: string, by = 1): void {

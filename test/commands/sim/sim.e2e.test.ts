@@ -10,7 +10,7 @@ test("a shard simulates only its own seeds, and --json prints the totals", async
   const totals = JSON.parse(stdout) as Record<string, unknown>;
   assert.equal(totals["seeds"], 1, "101 alone");
   assert.deepEqual(totals["failures"], []);
-  assert.ok((totals["simulatedSeconds"] as number) >= 60);
+  assert.ok((totals["simulatedSeconds"] as number) >= 42);
 });
 
 test("without --shard, the shard comes from the CI runner's 0-based or 1-based index", () => {
