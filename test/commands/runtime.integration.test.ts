@@ -95,7 +95,9 @@ test("the shipped suites run in containers, with baselines of their own, and res
         ({ part, name, target }) => part === entry.part && name === entry.name && target === entry.target,
       );
       const job = { entry, target: entry.target };
-      assert.match(argumentsOf(job, suite, 1).join(" "), / --runtime docker( |$)/);
+      // A simulation has no members to put into containers.
+      if (entry.kind === "simulation") assert.deepEqual(argumentsOf(job, suite, 1), argumentsOf(job, plain, 1));
+      else assert.match(argumentsOf(job, suite, 1).join(" "), / --runtime docker( |$)/);
       assert.doesNotMatch(argumentsOf(job, plain, 1).join(" "), /--runtime/);
       assert.notEqual(entry.fingerprint.id, onHost.fingerprint.id);
       assert.equal(entry.fingerprint.isRevised, true);
