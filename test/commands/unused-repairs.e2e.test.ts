@@ -1,8 +1,8 @@
 /** A pass names the repair of a Raft log that it has missed, and the settings that it names reach that repair. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { missedRepairsText } from "../../src/harness/model/log-repairs.ts";
 import type { Verdict } from "../../src/harness/model/verdict.ts";
+import { missedRepairsText } from "../../src/harness/report/text/log-repairs.ts";
 import { readVerdict } from "../../src/harness/stored/run-files.ts";
 import { faultline, Workspace } from "../support/faultline.ts";
 import { nightlyTest } from "../support/nightly.ts";

@@ -5,10 +5,10 @@ import { markLegend, metricCaveats, repeatTable } from "../../harness/bench/vary
 import type { MetricSummary } from "../../harness/bench/vary/metrics.ts";
 import { EXIT } from "../../harness/model/exit.ts";
 import { formatCount, formatDuration, plural } from "../../harness/model/format.ts";
-import { missedRepairsText } from "../../harness/model/log-repairs.ts";
 import { headlineOf, isFailure } from "../../harness/model/outcome.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { type Limit, seriesCaveats } from "../../harness/report/text/limit.ts";
+import { missedRepairsText } from "../../harness/report/text/log-repairs.ts";
 import type { RepeatedRun, RepeatResult } from "../../harness/run/series/repeat.ts";
 import { statusLine } from "../shared/outcome-text.ts";
 import { paint } from "../shared/table.ts";

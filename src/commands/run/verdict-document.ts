@@ -6,7 +6,6 @@ import type { Invocation } from "../../harness/invocation.ts";
 import { commandText } from "../../harness/invocation.ts";
 import { DOUBTS } from "../../harness/model/doubts.ts";
 import { plural } from "../../harness/model/format.ts";
-import { missedRepairsText, repairText } from "../../harness/model/log-repairs.ts";
 import { hasOnlyMissedAfterKill } from "../../harness/model/outside-kills.ts";
 import { traitNotes, traitsOf } from "../../harness/model/store-traits.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
@@ -21,6 +20,7 @@ import {
   knownBugLines,
   verdictHead,
 } from "../../harness/report/run/verdict-head.ts";
+import { missedRepairsText, repairText } from "../../harness/report/text/log-repairs.ts";
 import { uploadedPack } from "../../harness/run/pack/file.ts";
 import { RUN_FILES } from "../../harness/stored/run-files.ts";
 import { thisInvocation } from "../shared/this-invocation.ts";

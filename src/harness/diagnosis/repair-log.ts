@@ -10,6 +10,8 @@ import { showsActivity } from "./timeline.ts";
 const SERVER_STARTED = /"starting an etcd server"|"starting etcd-ts"| embed: snapshot count = /;
 /** Likewise for truncations, which the Raft library logs. etcd-ts has both lines after 0.10.0, and neither before. */
 const RAFT_STARTED = /\bnewRaft [0-9a-f]+ \[peers: /;
+/** A member that is killed before it logs `snapshot-applied` may still start again from that snapshot. */
+const SNAPSHOT_ARRIVES = /\breceiving database snapshot\b/;
 const TRUNCATED = /\bfound conflict at index \d+ \[existing term: /;
 const LOG_LIMITS = /"snapshot-count":(\d+).*"snapshot-catchup-entries":(\d+)/;
 
@@ -34,7 +36,7 @@ export class RepairLog {
   }
 
   add(line: string): void {
-    if (showsActivity(line, "snapshot-applied")) this.repairs.add("snapshot");
+    if (showsActivity(line, "snapshot-applied") || SNAPSHOT_ARRIVES.test(line)) this.repairs.add("snapshot");
     else if (TRUNCATED.test(line)) this.repairs.add("truncation");
     else if (showsActivity(line, "defragment-started")) this.hasDefragmented = true;
     else if (RAFT_STARTED.test(line)) this.#raftStarts++;

@@ -6,11 +6,12 @@ import { RepairLog } from "../../../src/harness/diagnosis/repair-log.ts";
 import { WITH_A_SNAPSHOT } from "../../../src/harness/diagnosis/repair-settings.ts";
 import { separationsOf } from "../../../src/harness/diagnosis/separations.ts";
 import { unusedRepairsOf } from "../../../src/harness/diagnosis/unused-repairs.ts";
-import { missedRepairsText, type UnusedRepair } from "../../../src/harness/model/log-repairs.ts";
+import type { UnusedRepair } from "../../../src/harness/model/log-repairs.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUGS, findBug } from "../../../src/harness/policy/known-issues.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { resultMarkdown } from "../../../src/harness/report/document/markdown.ts";
+import { missedRepairsText } from "../../../src/harness/report/text/log-repairs.ts";
 import { GAP_LINE } from "../../../src/harness/stored/epochs/log-trimmer.ts";
 import { pageOf, sectionOf, textOf } from "../report/pages.ts";
 import { failedCheck, partitionedRun } from "../report/partitioned-run.ts";
@@ -124,6 +125,9 @@ test("logs that cannot tell rule nothing out", () => {
   assert.equal(repairs({ injection, events: [{ atNs: 9e9, kind: "log-unchecked" }] }), "");
   const later = { ...RESTART, atNs: 9e9 };
   assert.equal(repairs({ injection, events: [later] }), "", "a process whose lines are missing");
+  const received = '{"level":"info","msg":"receiving database snapshot"}';
+  const killed = { injection, events: [later], ofFirst: [received, ...start()] };
+  assert.equal(repairs(killed), "truncation", "a kill before the snapshot was applied");
   const [older = ""] = start();
   assert.equal(repairs({ injection, log: [older] }), "snapshot", "etcd-ts up to 0.10.0");
   assert.equal(repairs({ injection, events: [later], ofFirst: [older] }), "snapshot", "a rollback to that release");
@@ -147,6 +151,11 @@ test("only a partition or a kill brings a repair into the line of a pass", () =>
   for (const injection of [null, loss, steps, { ...FOLLOWER_OUT, pauses: true }]) assert.equal(line(injection), null);
   assert.equal(missedRepairsText([unused({}), unused({})]), expected);
   assert.equal(missedRepairsText([unused({}), undefined]), null, "another run of the series may have reached it");
+});
+
+test("a setting from a stored verdict stays one word of a shell", () => {
+  const line = missedRepairsText([[{ repair: "snapshot", followsFault: true, set: ["seed=1 --trust"] }]]);
+  assert.equal(line, "Not exercised: catch-up from a snapshot (add --set 'seed=1 --trust')");
 });
 
 test("a result and its page name each unused repair once, with or without a fault", async () => {

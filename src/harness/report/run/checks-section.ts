@@ -2,13 +2,13 @@
 
 import { STORE_CHECKS } from "../../checks/catalogue.ts";
 import { formatCount, formatDuration } from "../../model/format.ts";
-import { repairText } from "../../model/log-repairs.ts";
 import { sourceName } from "../../model/outcome.ts";
 import { traitNotes, traitsOf } from "../../model/store-traits.ts";
 import type { CheckResult, Verdict } from "../../model/verdict.ts";
 import { evidenceLabel } from "../document/head.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable } from "../document/table.ts";
+import { repairText } from "../text/log-repairs.ts";
 import { findingText, incidentLinks } from "./incidents/finding-text.ts";
 import { checkLabel, type Incident } from "./incidents/incidents.ts";
 import { badge } from "./sections.ts";
