@@ -1,7 +1,7 @@
 name: grpc-proxy
 description: One `etcd grpc-proxy` for each of the plan's members, in front of three members of Go etcd.
 version: 3.7.5
-deviations: [cached-serializable-reads, backend-member-ids, shared-watches]
+deviations: [cached-serializable-reads, backend-member-ids, shared-watches, paced-keepalives]
 # A proxy keeps sending requests to a member of etcd that is paused or partitioned, so it may lose none of those.
 availability: { mayLose: { proxy: all-but-one, etcd: 0 } }
 roles:

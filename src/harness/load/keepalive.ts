@@ -1,20 +1,24 @@
-/** A LeaseKeepAlive stream that reopens itself and reports the outcome of each keepalive. */
+/** Sends keepalives to one member, and reports the outcome of each. */
 import type { Clock, Timer } from "../../env/clock.ts";
 import type { ClientStream } from "../../grpc/connection.ts";
 import type { GrpcError } from "../../grpc/status.ts";
 import { LeaseKeepAliveRequest } from "../../proto/gen/etcdserverpb.ts";
 import { Lease } from "../../proto/gen/rpc.ts";
-import { DEADLINE_REASON, type LeaseRecord, LOAD_ENDED_REASON } from "../model/history.ts";
+import { DEADLINE_REASON, type LeaseRecord, LOAD_ENDED_REASON, NOT_CONNECTED_REASON } from "../model/history.ts";
+import type { Deviation } from "../model/store-traits.ts";
 import { type Connection, Link, type LinkOptions } from "./link.ts";
 import { outcomeOf, reasonOf } from "./outcomes.ts";
 
 /** Delay before reopening a stream that ended while its connection stayed up. */
 const REOPEN_MS = 100;
+const NOT_CONNECTED = { kind: "failed", reason: NOT_CONNECTED_REASON } as const;
 
 interface KeepAliveOptions {
   readonly link: Omit<LinkOptions, "opened">;
   readonly clock: Clock;
   readonly nowNs: () => number;
+  /** What the target declares. Default: none. */
+  readonly deviations?: readonly Deviation[] | undefined;
   /**
    * The timeout of a keepalive. When it passes, the stream is cancelled and all keepalives on it have an unknown
    * outcome.
@@ -24,11 +28,26 @@ interface KeepAliveOptions {
   readonly ended: (lease: bigint, startNs: number, endNs: number, outcome: LeaseRecord["outcome"]) => void;
 }
 
+/** The keepalives to one member, on a dedicated connection. The creator must call `close`. */
+export interface KeepAlives {
+  /** Sends a keepalive, unless the lease already has one in flight. */
+  keep(lease: bigint): void;
+  /** Whether the lease has a keepalive in flight. */
+  isInFlight(lease: bigint): boolean;
+  /** Ends the keepalives that have timed out. The creator calls it regularly. */
+  expire(): void;
+  close(): void;
+}
+
+export function openKeepAlives(options: KeepAliveOptions): KeepAlives {
+  return options.deviations?.includes("paced-keepalives") ? new SeparateStreams(options) : new SharedStream(options);
+}
+
 /**
- * One keepalive stream to one member, on a dedicated connection. The member responds in request order, so a keepalive
- * that waits for a leader blocks all later ones; the stream is therefore cancelled and reopened on a timeout.
+ * One stream for all keepalives, as etcd's client has. The member responds in request order, so a keepalive that waits
+ * for a leader blocks all later ones; the stream is therefore cancelled and reopened on a timeout.
  */
-export class KeepAliveStream {
+class SharedStream implements KeepAlives {
   readonly #options: KeepAliveOptions;
   readonly #link: Link;
   #stream: ClientStream<LeaseKeepAliveRequest> | null = null;
@@ -45,21 +64,19 @@ export class KeepAliveStream {
     this.#link = new Link({ ...options.link, opened: (connection) => this.#open(connection) });
   }
 
-  /** Sends a keepalive, unless the lease already has one in flight. */
   keep(lease: bigint): void {
     if (this.#inFlight.has(lease)) return;
     const { nowNs, ended } = this.#options;
     const startNs = nowNs();
     const request = LeaseKeepAliveRequest.create({ id: lease });
     if (this.#link.connectionFor(Lease.LeaseKeepAlive, request) === null || this.#stream === null) {
-      ended(lease, startNs, startNs, { kind: "failed", reason: "not connected" });
+      ended(lease, startNs, startNs, NOT_CONNECTED);
       return;
     }
     this.#inFlight.set(lease, startNs);
     this.#stream.send(request);
   }
 
-  /** Whether the lease has a keepalive in flight. */
   isInFlight(lease: bigint): boolean {
     return this.#inFlight.has(lease);
   }
@@ -88,9 +105,7 @@ export class KeepAliveStream {
           if (this.#stream === stream) this.#onResponse(id, ttl);
         },
         closed: (error: GrpcError | null) => {
-          if (this.#stream !== stream) return;
-          if (error === null) this.#onStreamEnd({ kind: "unknown", reason: "ended by the member" });
-          else this.#onStreamEnd({ kind: outcomeOf(error), reason: reasonOf(error) });
+          if (this.#stream === stream) this.#onStreamEnd(outcomeOfEnd(error));
         },
       },
     );
@@ -128,4 +143,66 @@ export class KeepAliveStream {
       if (connection !== null && this.#stream === null) this.#open(connection);
     });
   }
+}
+
+/**
+ * A stream for each keepalive. After the first keepalive on a stream, `etcd grpc-proxy` renews that lease itself, every
+ * third of the TTL, and holds back its responses until then. On a shared stream, most of them would time out.
+ */
+class SeparateStreams implements KeepAlives {
+  readonly #options: KeepAliveOptions;
+  readonly #link: Link;
+  readonly #inFlight = new Map<bigint, { readonly startNs: number; end(outcome: LeaseRecord["outcome"]): void }>();
+
+  constructor(options: KeepAliveOptions) {
+    this.#options = options;
+    this.#link = new Link(options.link);
+  }
+
+  keep(lease: bigint): void {
+    if (this.#inFlight.has(lease)) return;
+    const { nowNs, ended } = this.#options;
+    const startNs = nowNs();
+    const request = LeaseKeepAliveRequest.create({ id: lease });
+    const connection = this.#link.connectionFor(Lease.LeaseKeepAlive, request);
+    if (connection === null) {
+      ended(lease, startNs, startNs, NOT_CONNECTED);
+      return;
+    }
+    const end = (outcome: LeaseRecord["outcome"]): void => {
+      if (this.#inFlight.get(lease)?.end !== end) return;
+      this.#inFlight.delete(lease);
+      ended(lease, startNs, nowNs(), outcome);
+      stream.cancel();
+    };
+    const stream = connection.stream(
+      Lease.LeaseKeepAlive,
+      {},
+      { message: ({ ttl }) => end({ kind: "ok", ttlSeconds: ttl }), closed: (error) => end(outcomeOfEnd(error)) },
+    );
+    this.#inFlight.set(lease, { startNs, end });
+    stream.send(request);
+  }
+
+  isInFlight(lease: bigint): boolean {
+    return this.#inFlight.has(lease);
+  }
+
+  expire(): void {
+    const { nowNs, deadlineNs } = this.#options;
+    for (const { startNs, end } of this.#inFlight.values())
+      if (nowNs() - startNs >= deadlineNs) end({ kind: "unknown", reason: DEADLINE_REASON });
+  }
+
+  close(): void {
+    for (const { end } of this.#inFlight.values()) end({ kind: "unknown", reason: LOAD_ENDED_REASON });
+    this.#link.close();
+  }
+}
+
+/** The outcome of a keepalive whose stream has ended before the response. */
+function outcomeOfEnd(error: GrpcError | null): LeaseRecord["outcome"] {
+  return error === null
+    ? { kind: "unknown", reason: "ended by the member" }
+    : { kind: outcomeOf(error), reason: reasonOf(error) };
 }

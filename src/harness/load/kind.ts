@@ -14,7 +14,7 @@ import type { RunEvent } from "../model/events.ts";
 import { EnvironmentError } from "../model/exit.ts";
 import type { RecordCustom } from "../model/history.ts";
 import type { Plan } from "../model/plan.ts";
-import type { HasTraits, Profile } from "../model/store-traits.ts";
+import type { Deviation, HasTraits, Profile } from "../model/store-traits.ts";
 import type { WorkloadSpec } from "../plan/workloads.ts";
 import type { Accountant } from "./account/accountant.ts";
 import type { Canceller } from "./cancel/canceller.ts";
@@ -81,6 +81,8 @@ export interface WorkloadContext {
   readonly currentMembers: () => readonly LoadMember[];
   /** The API that the store offers. Default: etcd. */
   readonly profile?: Profile | undefined;
+  /** @internal Where the store departs from etcd by design. Default: nowhere. */
+  readonly deviations?: readonly Deviation[] | undefined;
   /** The current leader's name, or null if none is known. */
   leader(): Promise<string | null>;
   /**

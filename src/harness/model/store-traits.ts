@@ -13,7 +13,7 @@ export type Profile = keyof typeof PROFILE_MEANINGS;
 /** The key on which API servers agree who compacts. Only its version may be compared under the profile `kubernetes`. */
 export const COMPACT_REV_KEY = "compact_rev_key";
 
-/** The departures from etcd that a target may declare. Each switches off one rule of the checks. */
+/** The departures from etcd that a target may declare. Each switches off one rule of the checks or the load. */
 const DEVIATION_MEANINGS = {
   "no-key-version": "A key's version may be reported as 0.",
   "revision-gaps": "A revision may be skipped, without a write.",
@@ -22,6 +22,7 @@ const DEVIATION_MEANINGS = {
   "backend-member-ids": "A response header may have the ids and the term of any member behind the endpoint, or none.",
   "later-txn-headers": "The header of a read inside a transaction may have a later revision than the one that it read.",
   "shared-watches": "A watch that is up to date may be cancelled as compacted, along with one that is behind.",
+  "paced-keepalives": "A stream may respond late to a lease's later keepalives, so each is sent on a new stream.",
 } as const;
 export type Deviation = keyof typeof DEVIATION_MEANINGS;
 
@@ -34,6 +35,7 @@ export const FORFEITS: Readonly<Record<Deviation, string>> = {
   "backend-member-ids": "that a response header names the member that responded, and its term",
   "later-txn-headers": "that a watch can start from the header of a read inside a transaction",
   "shared-watches": "that a compaction cancels only the watches that are behind it",
+  "paced-keepalives": "that a stream responds at once to every keepalive, and not only to a lease's first",
 };
 
 export const PROFILES = Object.keys(PROFILE_MEANINGS) as readonly Profile[];

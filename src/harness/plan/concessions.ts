@@ -108,11 +108,11 @@ const ONLY_CHECKS: Readonly<Partial<Record<Deviation, string>>> = {
 };
 
 function lostRule(deviation: Deviation): Concession {
+  const text = `rule against ${deviation}`;
+  // It relaxes no check, but spares the store the requests that would time out.
+  if (deviation === "paced-keepalives") return { text, mayHide: ({ kind }) => kind === "liveness" };
   const only = ONLY_CHECKS[deviation];
-  return {
-    text: `rule against ${deviation}`,
-    mayHide: (failure) => failure.kind === "violation" && (only === undefined || failure.check === only),
-  };
+  return { text, mayHide: (failure) => failure.kind === "violation" && (only === undefined || failure.check === only) };
 }
 
 /** A role as far as its promise goes. */

@@ -132,6 +132,8 @@ const EXCUSED: Readonly<Record<Deviation, Histories>> = {
     "lower term": identities({ term: 1 }),
   },
   "later-txn-headers": { "later read": transaction([4, 5, 4]) },
+  // It changes only the load.
+  "paced-keepalives": {},
 };
 
 const UNREAD_DEVIATIONS: readonly Deviation[] = ["no-key-version", "backend-member-ids"];

@@ -41,6 +41,8 @@ class LeaseServer {
   readonly revoked: bigint[] = [];
   /** While set, keepalives get no response. */
   silent = false;
+  /** While set, a stream responds only to the first keepalive of each lease. */
+  paces = false;
   unanswered = 0;
   /** Called for each grant and revocation. */
   onWrite = () => {};
@@ -70,10 +72,12 @@ class LeaseServer {
     });
     this.#grpc.streaming(Lease.LeaseKeepAlive, (stream) => {
       this.streamsOpened++;
+      const renewed = new Set<bigint>();
       stream.receive({
         message: ({ id }) => {
-          if (this.silent) this.unanswered++;
+          if (this.silent || (this.paces && renewed.has(id))) this.unanswered++;
           else stream.send(LeaseKeepAliveResponse.create({ id, ttl: this.gone.has(id) ? 0 : 5 }));
+          renewed.add(id);
         },
         ended: () => stream.end(),
         cancelled: () => {},
@@ -130,6 +134,7 @@ interface Changes {
   readonly leader?: string | null;
   readonly deadlineMs?: number;
   readonly grants?: boolean;
+  readonly deviations?: LeasesOptions["deviations"];
   /** Replaces the real clock. It stands still from the moment that the leases are granted. */
   readonly manualClock?: ManualClock;
   /** How far each grant and revocation advances that clock. */
@@ -155,6 +160,7 @@ async function withLeases(changes: Changes, use: (scene: Fixture) => Promise<voi
       members: addresses.map((address, i) => ({ name: `n${i + 1}`, address })),
       leader,
       deadlineMs,
+      deviations: changes.deviations,
       network: nodeStreams,
       clock,
       originMs,
@@ -366,6 +372,25 @@ test("a key that outlives its lease's expiry is read again, after a put has prov
         .map(({ request, outcome }) => `${request.kind} ${outcome.kind}`),
       ["put ok", "range ok", "put failed", "range ok"],
     );
+  });
+});
+
+test("with `paced-keepalives`, no keepalive waits for a store that responds once on each stream", async () => {
+  await withLeases({ plan: { count: 1 }, deviations: ["paced-keepalives"] }, async ({ servers, records, until }) => {
+    const server = servers[0] as LeaseServer;
+    server.paces = true;
+    const renewals = () => records().filter(({ action, outcome }) => action === "keepalive" && outcome.kind === "ok");
+    await until(() => renewals().length >= 5 || server.unanswered > 0);
+    assert.equal(server.unanswered, 0);
+  });
+});
+
+test("with `paced-keepalives`, a keepalive without a response still times out", async () => {
+  await withLeases({ plan: { count: 1 }, deadlineMs: 30, deviations: ["paced-keepalives"] }, async (scene) => {
+    const server = scene.servers[0] as LeaseServer;
+    server.silent = true;
+    await scene.until(() => server.unanswered >= 2);
+    assert.ok(scene.records().some(({ action, outcome }) => action === "keepalive" && outcome.kind === "unknown"));
   });
 });
 

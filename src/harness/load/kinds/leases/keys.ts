@@ -5,7 +5,7 @@ import type { LoadMember, WorkloadContext } from "../../kind.ts";
 import { LEASE_VALUE, leaseName } from "../../values.ts";
 import { ApiClient, type ApiContext } from "../api/client.ts";
 
-export type LeaseKeysContext = ApiContext & Pick<WorkloadContext, "keys" | "kv" | "signal">;
+type LeaseKeysContext = ApiContext & Pick<WorkloadContext, "keys" | "kv" | "signal">;
 
 const CONNECTION_POLL_MS = 10;
 

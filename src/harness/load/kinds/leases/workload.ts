@@ -21,13 +21,13 @@ import { isLeaseNotFound } from "../../../model/etcd-errors.ts";
 import type { LeaseRecord } from "../../../model/history.ts";
 import type { Accountant } from "../../account/accountant.ts";
 import type { Canceller } from "../../cancel/canceller.ts";
-import { KeepAliveStream } from "../../keepalive.ts";
-import { LoadError, type LoadMember } from "../../kind.ts";
+import { type KeepAlives, openKeepAlives } from "../../keepalive.ts";
+import { LoadError, type LoadMember, type WorkloadContext } from "../../kind.ts";
 import { Link } from "../../link.ts";
 import { outcomeOf, reasonOf } from "../../outcomes.ts";
 import { Pauses } from "../../pause.ts";
 import { leaseName } from "../../values.ts";
-import { LeaseKeys, type LeaseKeysContext } from "./keys.ts";
+import { LeaseKeys } from "./keys.ts";
 
 /** Leases are spread over several streams, so that a stuck keepalive blocks only one stream's share. */
 const STREAMS_PER_MEMBER = 8;
@@ -68,7 +68,7 @@ export interface LeasePlan {
   readonly attachKeys?: true;
 }
 
-export interface LeasesOptions extends Pick<LeaseKeysContext, "keys" | "kv" | "nowNs"> {
+export interface LeasesOptions extends Pick<WorkloadContext, "keys" | "kv" | "nowNs" | "deviations"> {
   readonly plan: LeasePlan;
   readonly members: readonly LoadMember[];
   /** The leader at the start of the load, or null if none is known. */
@@ -91,7 +91,7 @@ export interface LeasesOptions extends Pick<LeaseKeysContext, "keys" | "kv" | "n
 /** The keepalive schedule of one lease on one stream. */
 interface Keep {
   readonly lease: bigint;
-  readonly stream: KeepAliveStream;
+  readonly stream: KeepAlives;
   dueNs: number;
 }
 
@@ -113,7 +113,7 @@ export class Leases {
   /** The members in use. Each has one link for unary requests, and its own keepalive streams. */
   readonly #members: readonly LoadMember[];
   readonly #links: readonly Link[];
-  readonly #streams: readonly (readonly KeepAliveStream[])[];
+  readonly #streams: readonly (readonly KeepAlives[])[];
   /** The leases that are not being replaced yet, in the order in which they were granted. */
   readonly #held = new Queue<bigint>();
   /** The held leases that get keepalives, which ends when the store reports one as not found. */
@@ -180,17 +180,16 @@ export class Leases {
     this.#links = members.map((member) => new Link(link(member)));
     const streams = Math.min(STREAMS_PER_MEMBER, plan.count);
     this.#streams = members.map((member) =>
-      Array.from(
-        { length: streams },
-        () =>
-          new KeepAliveStream({
-            link: link(member),
-            clock,
-            nowNs: this.#nowNs,
-            deadlineNs: deadlineMs * 1e6,
-            ended: (lease, startNs, endNs, outcome) =>
-              this.#record("keepalive", lease, member.name, startNs, endNs, outcome),
-          }),
+      Array.from({ length: streams }, () =>
+        openKeepAlives({
+          link: link(member),
+          clock,
+          nowNs: this.#nowNs,
+          deviations: options.deviations,
+          deadlineNs: deadlineMs * 1e6,
+          ended: (lease, startNs, endNs, outcome) =>
+            this.#record("keepalive", lease, member.name, startNs, endNs, outcome),
+        }),
       ),
     );
     this.#keys = plan.attachKeys ? new LeaseKeys(members, options) : null;

@@ -9,7 +9,7 @@ import { LeaseGrantRequest, RangeRequest, SortOrder, SortTarget } from "../../..
 import type { KeyValue } from "../../../../proto/gen/mvccpb.ts";
 import { KV, Lease } from "../../../../proto/gen/rpc.ts";
 import type { LeaseRecord, LockRecord } from "../../../model/history.ts";
-import { KeepAliveStream } from "../../keepalive.ts";
+import { type KeepAlives, openKeepAlives } from "../../keepalive.ts";
 import type { LoadMember, WorkloadContext } from "../../kind.ts";
 import { type Connection, Link } from "../../link.ts";
 import { MissedTurns } from "../../missed-turns.ts";
@@ -49,6 +49,7 @@ export function lockName(prefix: string, index: number | string, root = ""): str
 export type LocksContext = Pick<
   WorkloadContext,
   | "rootPrefix"
+  | "deviations"
   | "members"
   | "network"
   | "login"
@@ -120,10 +121,10 @@ export abstract class Contenders {
   /** The names of the wait queues. */
   protected readonly names: readonly string[];
   readonly #links: readonly Link[];
-  readonly #streams: readonly KeepAliveStream[];
+  readonly #streams: readonly KeepAlives[];
   readonly #clients: readonly Client[];
   /** The leases that get keepalives, with their stream and next due time. */
-  readonly #kept = new Map<bigint, { readonly stream: KeepAliveStream; dueNs: number }>();
+  readonly #kept = new Map<bigint, { readonly stream: KeepAlives; dueNs: number }>();
   /** Pending calls without a deadline, since they block for as long as the wait queue takes. */
   protected readonly waiting: Set<ClientCall> = new Set();
   /** The attempts that wait for their turn, oldest first. */
@@ -148,15 +149,14 @@ export abstract class Contenders {
     );
     const link = ({ address, scheme = "http" }: LoadMember) => ({ ...context, address, scheme, prng: prng.fork() });
     this.#links = members.map((member) => new Link(link(member)));
-    this.#streams = members.map(
-      (member) =>
-        new KeepAliveStream({
-          ...context,
-          link: link(member),
-          deadlineNs: deadlineMs * 1e6,
-          ended: (lease, startNs, endNs, outcome) =>
-            this.#recordLease("keepalive", lease, member.name, { startNs, endNs }, outcome),
-        }),
+    this.#streams = members.map((member) =>
+      openKeepAlives({
+        ...context,
+        link: link(member),
+        deadlineNs: deadlineMs * 1e6,
+        ended: (lease, startNs, endNs, outcome) =>
+          this.#recordLease("keepalive", lease, member.name, { startNs, endNs }, outcome),
+      }),
     );
     this.#clients = Array.from({ length: plan.clients }, () => ({
       prng: prng.fork(),
@@ -301,7 +301,7 @@ export abstract class Contenders {
     if (result instanceof GrpcError || result === null) return false;
     const lease = result.id;
     this.#recordLease("grant", lease, this.#nameOf(member), timing, { kind: "ok", ttlSeconds: result.ttl });
-    const stream = this.#streams[member] as KeepAliveStream;
+    const stream = this.#streams[member] as KeepAlives;
     if (!lapses) this.#kept.set(lease, { stream, dueNs: timing.startNs + this.#keepEveryNs });
     const attempt = { member, lease, name, ...(lapses && { lapsesNs: timing.startNs + result.ttl * 1e9 }) };
     try {
