@@ -95,6 +95,12 @@ export class Socket implements ByteStream, Direction {
     return !this.#isEnded && this.#closed === null;
   }
 
+  /** Whether the connection is established and open, and neither direction is a black hole. */
+  get isIntact(): boolean {
+    const peer = this.#peer;
+    return peer !== null && this.isOpen && peer.isOpen && !this.#isDead && !peer.#isDead;
+  }
+
   get queuedBytes(): number {
     return Math.max(0, this.#unreadBytes - KERNEL_BYTES);
   }

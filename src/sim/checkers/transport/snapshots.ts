@@ -44,6 +44,8 @@ interface OpenSink {
 const STRAGGLER_US = 30_000_000;
 /** The time that the data of an abandoned transfer needs to arrive, once nothing holds it. */
 const SETTLED_US = 100_000;
+/** A transport that has nothing to wait for may leave a transfer or a sink alone for this long. */
+const IDLE_MAX_US = 500_000;
 
 export class SnapshotChecker {
   readonly #parties: Parties;
@@ -52,11 +54,11 @@ export class SnapshotChecker {
   readonly #sinks = new Set<OpenSink>();
   readonly #sinkCalls = new WeakMap<Party, Calls>();
   /** A sender waits for three election timeouts before it gives up on a silent peer. */
-  readonly #stalledUs: number;
+  readonly #silentMaxUs: number;
 
   constructor(parties: Parties) {
     this.#parties = parties;
-    this.#stalledUs = parties.reconnectUs + 3 * parties.world.scenario.electionMs * 1000;
+    this.#silentMaxUs = parties.reconnectUs + 3 * parties.world.scenario.electionMs * 1000;
   }
 
   isStreaming(machine: number): boolean {
@@ -227,20 +229,21 @@ export class SnapshotChecker {
     if (calls.pending > 0) return;
     const sockets = [...sender.host.sockets].filter((socket) => socket.to === to && sender.snapshotSockets.has(socket));
     const heardUs = Math.max(startUs, calls.lastUs, sender.runningSinceUs, ...sockets.map((s) => s.receivedAtUs));
-    // Either the peer has been silent all the time, or it answers pings but nothing else happens.
-    const isStuck = parties.tcp.isIdle(sender.number, to) && theirs.pending === 0;
-    const stuckUs = Math.max(startUs, calls.lastUs, theirs.lastUs, parties.undisturbedSinceUs(sender, to));
-    const sinceUs = isStuck ? Math.min(heardUs, stuckUs) : heardUs;
-    if (sinceUs + this.#stalledUs > parties.nowUs) return;
+    // Either the peer has been silent all the time, or the connection works and neither side is doing anything.
+    const isStuck = theirs.pending === 0 && sockets.length > 0 && sockets.every(({ isIntact }) => isIntact) && parties.tcp.isIdle(sender.number, to);
+    const stuckUs = Math.max(startUs, calls.lastUs, theirs.lastUs, sender.runningSinceUs, receiver?.runningSinceUs ?? Infinity);
+    const isOverdue = isStuck && stuckUs + IDLE_MAX_US < parties.nowUs;
+    if (!isOverdue && heardUs + this.#silentMaxUs > parties.nowUs) return;
+    const sinceUs = isOverdue ? stuckUs : heardUs;
     const time = secondsOf(parties.nowUs - sinceUs);
     parties.fail(`${sender.name}'s snapshot for ${machineName(to)} has neither advanced nor ended for ${time}`);
   }
 
   /** A receiver cannot know that the sender has given up while their connection is half-open. */
   #checkNeeded({ receiver, from, key }: OpenSink): void {
-    const { nowUs, reconnectUs } = this.#parties;
+    const { nowUs } = this.#parties;
     const { pending, lastUs } = this.#callsOf(receiver);
-    if (pending > 0 || Math.max(lastUs, receiver.runningSinceUs) + reconnectUs > nowUs) return;
+    if (pending > 0 || Math.max(lastUs, receiver.runningSinceUs) + IDLE_MAX_US > nowUs) return;
     if (this.#transfersOf(key).some(({ endUs }) => endUs === null)) return;
     if (receiver.host.sockets.values().some(({ to, peer }) => to === from && peer?.isOpen === false)) return;
     this.#parties.fail(`${receiver.name} keeps a partial snapshot from ${machineName(from)}, whose transfer has ended`);
