@@ -50,6 +50,7 @@ export async function simulate(
 class Simulation {
   readonly #world: World;
   readonly #machines: readonly Machine[];
+  readonly #network: Network;
   readonly #faults: Faults;
   readonly #clients: Clients;
   readonly #states: MemberStates;
@@ -90,6 +91,7 @@ class Simulation {
     const operator = new Operator(world, machines, safety);
     for (const machine of machines) machine.start();
     const clients = new Clients({ world, machines, operator, safety, model, quorum });
+    this.#network = net;
     this.#operator = operator;
     this.#clients = clients;
     this.#faults = new Faults({ world, machines, network: net, operator, clients, safety, states });
@@ -109,7 +111,7 @@ class Simulation {
       if (!world.isOver) this.#clients.keys.readAll();
       await this.#until(endMs, () => false);
       // An entry that the cluster proposes on its own, such as a lease checkpoint, may still be replicating.
-      await this.#expectEventually(() => this.#unsettled());
+      await this.#expectEventually(() => this.#unsettled() ?? this.#network.unchecked);
     }
     if (!world.isOver) this.#compareStates();
     if (!world.isOver) this.#clients.checker.checkWrites();

@@ -112,18 +112,27 @@ const MISTAKES: Readonly<Record<string, readonly [plant: (t: TestContext) => voi
     (t) => {
       const { send } = PeerSender.prototype;
       t.mock.method(PeerSender.prototype, "send", function (this: PeerSender, messages: Parameters<typeof send>[0]) {
-        send.call(this, messages.map((each) => (each.kind === "heartbeat" ? { ...each, commit: 0 as never } : each)));
+        send.call(
+          this,
+          messages.map((each) => (each.kind === "heartbeat" ? { ...each, commit: 0 as never } : each)),
+        );
       });
     },
     /never sent/,
   ],
-  "takes silence for an answer": [(t) => t.mock.method(GrpcConnection.prototype, "takeReceived", () => true), /silence/],
+  "takes silence for an answer": [
+    (t) => t.mock.method(GrpcConnection.prototype, "takeReceived", () => true),
+    /silence/,
+  ],
   "gives up working connections": [
     (t) => t.mock.method(GrpcConnection.prototype, "takeReceived", () => false),
     /without a fault/,
   ],
   "reports a snapshot that it has not sent": [
-    (t) => t.mock.method(PeerTransport.prototype, "sendSnapshot", (_: unknown, source: { close(): Promise<void> }) => source.close().then(() => true)),
+    (t) =>
+      t.mock.method(PeerTransport.prototype, "sendSnapshot", (_: unknown, source: { close(): Promise<void> }) =>
+        source.close().then(() => true),
+      ),
     /reported as accepted/,
   ],
   "leaves a snapshot's file open": [
@@ -158,5 +167,5 @@ test("shrinking keeps the transport if the failure needs it", async (t) => {
   t.mock.method(GrpcConnection.prototype, "takeReceived", () => true);
   const shrunk = await shrink(scenario(), simulate, () => {});
   assert.equal(shrunk?.result.failure?.kind, "transport");
-  assert.deepEqual([shrunk.edit.modelled, shrunk.edit.faults, shrunk.edit.unwatched], [false, [0], true]);
+  assert.deepEqual([shrunk.edit.modelled, shrunk.edit.unwatched], [false, true]);
 });

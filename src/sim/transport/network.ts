@@ -65,6 +65,10 @@ export class TransportNetwork extends Network {
     return endpoint.forMember();
   }
 
+  get unchecked(): string | null {
+    return this.#parts.checkers.links.unchecked;
+  }
+
   isStreaming(machine: number): boolean {
     return this.#parts.checkers.snapshots.isStreaming(machine);
   }

@@ -38,6 +38,8 @@ const BACKGROUND_SHARE = 1 / 30;
 const SEGMENT_SECONDS = 0.04;
 
 export class Paths {
+  /** When a segment was last sent at a limited rate. */
+  throttledAtUs: number = Number.NEGATIVE_INFINITY;
   readonly #world: World;
   readonly #plan: TransportPlan;
   readonly #conditions: Conditions;
@@ -97,6 +99,7 @@ export class Paths {
   nextSegment(bytes: number): { readonly bytes: number; readonly sendUs: number } {
     const rate = this.bytesPerSecond;
     if (rate === null) return { bytes, sendUs: 0 };
+    this.throttledAtUs = this.#world.scheduler.nowUs;
     const size = Math.min(bytes, Math.ceil(rate * SEGMENT_SECONDS));
     return { bytes: size, sendUs: (size / rate) * 1e6 };
   }

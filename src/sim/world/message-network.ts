@@ -9,6 +9,7 @@ import { machineOf, memberId, type World } from "./world.ts";
 const HELD_MAX = 64;
 
 export class MessageNetwork extends Network {
+  readonly unchecked: null = null;
   readonly #streams: Streams;
   readonly #held = new Map<Link, (readonly Message[])[]>();
 

@@ -65,6 +65,9 @@ export abstract class Network {
   /** The machine's process has ended. After an exit its kernel closes the connections, but not after a power loss. */
   abstract closed(machine: number, how: "exit" | "power"): void;
 
+  /** What the network's own checkers still need time for, before the run may end. Null if nothing. */
+  abstract get unchecked(): string | null;
+
   /** Called when the first fault blocks a link. */
   protected abstract blocked(from: number, to: number): void;
 
@@ -149,7 +152,7 @@ export abstract class Network {
   protected logPacket(packet: readonly Message[], what: string): void {
     for (const message of packet) {
       const from = machineName(machineOf(message.from));
-      this.world.log(from, () => `${what === "" ? "" : `${what} `}${formatMessage(message, nameOf)}`);
+      this.world.trace(from, () => `${what === "" ? "" : `${what} `}${formatMessage(message, nameOf)}`);
     }
   }
 }

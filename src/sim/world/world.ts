@@ -114,6 +114,11 @@ export class World {
   /** Writes a trace line. It also updates the digest, which does not depend on the text or on whether tracing is on. */
   log(who: string, text: () => string): void {
     this.mixDigest(who.length);
+    this.trace(who, text);
+  }
+
+  /** Like `log`, but leaves the digest alone. It is for the lines that a caller skips unless `isTracing`. */
+  trace(who: string, text: () => string): void {
     if (this.#trace === null) return;
     const { nowUs } = this.scheduler;
     this.#trace(`${(nowUs / 1e6).toFixed(6).padStart(10)} ${who.padEnd(8)} ${text()}`);

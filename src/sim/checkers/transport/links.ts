@@ -7,7 +7,7 @@
  * - It keeps no more sockets and timers than it needs, and none once it is closed.
  */
 import type { Socket } from "../../transport/socket.ts";
-import { machineName, memberId } from "../../world/world.ts";
+import { machineName, machineOf, memberId } from "../../world/world.ts";
 import { type Parties, type Party, POLL_US, secondsOf } from "./parties.ts";
 
 /** Dials of one peer between two polls. Backoff allows a fifth of this. */
@@ -34,6 +34,18 @@ export class LinkChecker {
   constructor(parties: Parties) {
     this.#parties = parties;
     this.#links = parties.all.map(() => parties.all.map(() => ({ dials: 0, countedUs: 0, removedDialsUs: [] })));
+  }
+
+  /** Names a link that has not yet had its time to reconnect, or is null. */
+  get unchecked(): string | null {
+    for (const sender of this.#parties.all.filter((party) => party !== null)) {
+      for (const to of sender.peers.keys().map(machineOf)) {
+        const steadyUs = this.#parties.steadySinceUs(sender, to);
+        if (Number.isFinite(steadyUs) && this.#link(sender, to).countedUs !== steadyUs)
+          return `the link from ${sender.name} to ${machineName(to)} is still being disturbed`;
+      }
+    }
+    return null;
   }
 
   dialled(sender: Party, socket: Socket): void {

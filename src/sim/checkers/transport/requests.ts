@@ -40,14 +40,13 @@ export class RequestChecker {
     const to = machineOf(peer);
     const key = fingerprintOf([sender.number, to, request]);
     const [startUs, timeoutUs] = [parties.nowUs, timeoutMs * 1000];
-    // On a link of limited rate, a request may wait behind any amount of data.
-    const isExcused = parties.tcp.paths.bytesPerSecond !== null;
-    const pending: Pending = { sender, to, key, startUs, timeoutUs, answers: new Set(), isExcused };
+    const pending: Pending = { sender, to, key, startUs, timeoutUs, answers: new Set(), isExcused: false };
     this.#pending.add(pending);
     add(this.#inTransit, key, 1);
     const answer = await send();
     this.#pending.delete(pending);
-    pending.isExcused ||= parties.tcp.paths.bytesPerSecond !== null;
+    // At a limited rate, a request may wait behind any amount of data.
+    pending.isExcused ||= parties.tcp.paths.throttledAtUs >= startUs;
     parties.world.count(answer === null ? "transport: requests without a response" : "transport: requests answered");
     if (answer !== null && !pending.answers.has(fingerprintOf(answer)))
       parties.fail(`${sender.name} got a response that ${nameOf(peer)} did not give to its request`);

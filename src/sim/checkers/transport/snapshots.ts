@@ -230,8 +230,18 @@ export class SnapshotChecker {
     const sockets = [...sender.host.sockets].filter((socket) => socket.to === to && sender.snapshotSockets.has(socket));
     const heardUs = Math.max(startUs, calls.lastUs, sender.runningSinceUs, ...sockets.map((s) => s.receivedAtUs));
     // Either the peer has been silent all the time, or the connection works and neither side is doing anything.
-    const isStuck = theirs.pending === 0 && sockets.length > 0 && sockets.every(({ isIntact }) => isIntact) && parties.tcp.isIdle(sender.number, to);
-    const stuckUs = Math.max(startUs, calls.lastUs, theirs.lastUs, sender.runningSinceUs, receiver?.runningSinceUs ?? Infinity);
+    const isStuck =
+      theirs.pending === 0 &&
+      sockets.length > 0 &&
+      sockets.every(({ isIntact }) => isIntact) &&
+      parties.tcp.isIdle(sender.number, to);
+    const stuckUs = Math.max(
+      startUs,
+      calls.lastUs,
+      theirs.lastUs,
+      sender.runningSinceUs,
+      receiver?.runningSinceUs ?? Infinity,
+    );
     const isOverdue = isStuck && stuckUs + IDLE_MAX_US < parties.nowUs;
     if (!isOverdue && heardUs + this.#silentMaxUs > parties.nowUs) return;
     const sinceUs = isOverdue ? stuckUs : heardUs;
