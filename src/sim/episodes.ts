@@ -53,18 +53,18 @@ const withPeers =
 
 const THEMES: readonly Theme[] = [
   {
-    weight: withPeers(3),
+    weight: withPeers(4),
     provoke: (draw) => [draw.lossOfLeader()],
-    transitions: ["pre-vote", "candidacy", "vote", "election", "first acknowledgement"],
+    transitions: ["pre-vote", "candidacy", "vote", "vote", "election", "first acknowledgement"],
   },
   {
     // The deposed leader keeps entries that no other member has.
     weight: withPeers(4),
     provoke: (draw) => [draw.isolation("leader", draw.elections(2, 3)), ...draw.doomedEntries()],
-    transitions: ["step-down", "rejected append", "truncation", "truncation", "election"],
+    transitions: ["step-down", "rejected append", "rejected append", "truncation", "truncation"],
   },
   {
-    weight: withPeers(2),
+    weight: withPeers(3),
     provoke: (draw) => [draw.transfer(0), draw.transfer(draw.elections(0.2, 1.5))],
     transitions: ["leadership transfer", "leadership transfer", "TimeoutNow", "TimeoutNow", "step-down", "candidacy"],
   },
@@ -90,12 +90,12 @@ const THEMES: readonly Theme[] = [
     transitions: ["forwarded proposal", "append", "commit", "log compaction"],
   },
   {
-    weight: ({ disk }) => (disk.segmentMaxBytes <= SMALL_SEGMENT_BYTES ? 3 : 0),
+    weight: ({ disk }) => (disk.segmentMaxBytes <= SMALL_SEGMENT_BYTES ? 2 : 0),
     provoke: (draw) => draw.writes(),
     transitions: ["new WAL segment"],
   },
   {
-    weight: ({ slices, disk }) => (slices === null && disk.commitOperations === undefined ? 0 : 4),
+    weight: ({ slices, disk }) => (slices === null && disk.commitOperations === undefined ? 0 : 3),
     provoke: (draw) => draw.writes(),
     transitions: ["apply backlog"],
   },
@@ -110,9 +110,9 @@ const THEMES: readonly Theme[] = [
     transitions: ["lease expiry", "lease expiry", "lease checkpoint", "lease checkpoint", "forwarded lease request"],
   },
   {
-    weight: ({ history }) => (history === null ? 0 : 2),
+    weight: ({ history }) => (history === null ? 0 : 3),
     provoke: (draw) => [burst(0, "leader", "mixed"), burst(draw.elections(0, 1), "follower", "mixed")],
-    transitions: ["store compaction", "watcher catch-up"],
+    transitions: ["store compaction", "store compaction", "watcher catch-up"],
   },
   {
     weight: () => 3,
@@ -306,21 +306,38 @@ class Draw {
   /** Keeps a member away while the leader compacts the entries that it misses. */
   lagBehindLog(): readonly Step[] {
     const rng = this.#rng;
+    const { members, disk } = this.#setting;
     const isDeposed = rng.float() < 0.2;
-    const compactsAtMs = isDeposed ? this.elections(2.1, 2.4) : 0;
+    const hasBacklog = !isDeposed && disk.commitOperations !== undefined && rng.float() < 0.4;
+    const compactsAtMs = isDeposed ? this.elections(2.1, 2.4) : hasBacklog ? 250 : 0;
     const durationMs = compactsAtMs + 450 + this.elections(0, 0.3);
-    const away = (): Step =>
-      rng.float() < 0.75
-        ? this.isolation("follower", durationMs)
-        : { atMs: 0, durationMs, fault: { kind: "crash", target: "follower", how: "kill" } };
+    // If only its responses are lost, it is offered a snapshot that it may not need.
+    const away = (): Step => {
+      const direction = rng.pick(["both", "both", "both", "both", "out"] as const);
+      const isolation: SimFault = { kind: "isolate", target: "follower", direction, holds: false };
+      const crash: SimFault = { kind: "crash", target: "follower", how: "kill" };
+      return { atMs: 0, durationMs, fault: rng.float() < 0.8 ? isolation : crash };
+    };
     const absences = isDeposed
       ? [this.isolation("leader", durationMs), ...this.doomedEntries()]
-      : Array.from({ length: this.#setting.members >= 5 ? 2 : 1 }, away);
+      : hasBacklog
+        ? this.#backlog(compactsAtMs, durationMs)
+        : Array.from({ length: members >= 5 ? 2 : 1 }, away);
     const fault: SimFault = { kind: "compact-log", target: "leader", catchUpEntries: 0 };
     return [
       ...absences,
       { atMs: compactsAtMs, durationMs: rng.pick([450, 900]), fault },
       ...[10, 300].map((afterMs) => burst(compactsAtMs + afterMs, "leader", "writes")),
+    ];
+  }
+
+  /** Cuts off a member with entries that wait for a slow commit of its store, so that a snapshot overtakes them. */
+  #backlog(cutAtMs: number, untilMs: number): readonly Step[] {
+    const target = this.#rng.below(this.#setting.members);
+    return [
+      { atMs: 0, durationMs: cutAtMs, fault: { kind: "slow-disk", target, factor: 30 } },
+      ...[0, 30, 60].map((atMs) => burst(atMs, "leader", "writes")),
+      { ...this.isolation(target, untilMs - cutAtMs), atMs: cutAtMs },
     ];
   }
 

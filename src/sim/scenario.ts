@@ -175,7 +175,7 @@ function diskOf(rng: Prng): DiskPlan {
     writeMs: rng.pick([0.02, 0.2]),
     syncMs: rng.pick([0.3, 2, 10]),
     segmentMaxBytes: rng.pick([4 * 1024, 4 * 1024, 32 * 1024, 64 * 1024 * 1024]),
-    ...(rng.float() < 0.5 && { visibleMs: rng.pick([1, 30]), ...(rng.float() < 0.5 && { commitOperations: 2 }) }),
+    ...rng.pick([{}, {}, { visibleMs: rng.pick([1, 30]) }, { visibleMs: 30, commitOperations: 2 }]),
   };
 }
 

@@ -72,7 +72,7 @@ class Simulation {
     };
     const [model, count] = [this.#model, scenario.members + scenario.spares];
     const safety = new RaftSafety(world, model, bootstrap, count);
-    const [states, quorum] = [new MemberStates(world, safety, model), new QuorumContact(world, count)];
+    const [states, quorum] = [new MemberStates(world, safety, model), new QuorumContact(world, safety, count)];
     const observers = [
       new RaftMessages(world, safety, count),
       new LeadershipChecker(world, safety, count),

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import type { ClusterId, LogIndex, Revision, Term } from "../../src/base/ids.ts";
 import type { Configuration, Entry, MemberStatus } from "../../src/etcd/model.ts";
 import { encodeConfigData } from "../../src/etcd/raft/configuration.ts";
+import { LeadershipChecker } from "../../src/sim/checkers/leadership.ts";
 import { LeaseGuarantees } from "../../src/sim/checkers/lease-guarantees.ts";
 import { RaftSafety } from "../../src/sim/checkers/raft-safety.ts";
 import { ReferenceModel } from "../../src/sim/checkers/reference-model.ts";
@@ -105,5 +106,24 @@ test("an inherited lease must last its TTL plus one election timeout, even if it
     world.scheduler.nowUs = expiredMs * 1000;
     model.leases.revoke(noOp(3), 7n);
     assert.equal(world.failure?.kind, kind, `expired after ${expiredMs} ms`);
+  }
+});
+
+test("a leader may lag a turn behind a later term that it has heard of, but may not outlast a silent quorum", () => {
+  for (const [isHeard, kind] of [
+    [true, undefined],
+    [false, "not live"],
+  ] as const) {
+    const { world, safety } = new TwoVoters();
+    const checker = new LeadershipChecker(world, safety, 2);
+    const machine = { number: N1, name: "n1", runningUs: 0, process: { isStopping: false } };
+    const status = { identity: { member: memberId(N1) }, role: "leader", term: TERM, leader: memberId(N1) };
+    checker.started(machine);
+    checker.observed(machine, { configuration: BOTH }, status);
+    machine.runningUs = 3_100_000;
+    const addressed = { from: memberId(N2), to: memberId(N1), term: TERM + 1 };
+    if (isHeard) checker.arrived(machine, { kind: "heartbeat", ...addressed, commit: 0, readRound: 0 });
+    checker.observed(machine, { configuration: BOTH }, status);
+    assert.equal(world.failure?.kind, kind);
   }
 });

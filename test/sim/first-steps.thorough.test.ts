@@ -186,3 +186,22 @@ caught(
   /without a fault, lease \w+ of 1 s has not expired/,
   (t) => t.mock.method(Lessor.prototype, "tick", () => {}),
 );
+
+test("a server that does not sync a directory is caught without a power cut", async () => {
+  const scenario = scenarioWith(lagging(2_000));
+  assert.equal((await simulate(scenario)).failure, null);
+  const { failure } = await simulate(scenario, {
+    disk: (disk) => {
+      let isReceived = false;
+      return {
+        ...disk,
+        rename: (from, to) => {
+          isReceived = to.endsWith(".received");
+          return disk.rename(from, to);
+        },
+        syncDirectory: async (name) => (isReceived ? undefined : disk.syncDirectory(name)),
+      };
+    },
+  });
+  assert.match(failure?.text ?? "", /^after a power cut at this moment, n3 fails to start/);
+});

@@ -56,6 +56,12 @@ class Timers {
     this.contacts = Array.from({ length: machines }, () => new Contact());
   }
 
+  /** When a member was last heard in this term, or in a later one, to which the next turn will move. */
+  heardUs(term: number, id: MemberId): number {
+    const contact = this.contacts[machineOf(id)];
+    return contact !== undefined && contact.term >= term ? contact.anyUs : NEVER;
+  }
+
   /** The contact with a member, if it is of this term. */
   in(term: number, id: MemberId): Contact | null {
     const contact = this.contacts[machineOf(id)];
@@ -188,7 +194,7 @@ export class LeadershipChecker implements MemberObserver {
     if (runningUs - timers.changedUs <= this.#overdueUs) return;
     let heard = 0;
     for (const id of voters)
-      if (id === identity.member || runningUs - (timers.in(term, id)?.anyUs ?? NEVER) <= this.#overdueUs) heard++;
+      if (id === identity.member || runningUs - timers.heardUs(term, id) <= this.#overdueUs) heard++;
     if (2 * heard > voters.length) return;
     const silence = `${OVERDUE} election timeouts with only ${heard} of ${voters.length} voters`;
     this.#world.fail("not live", `${name} still leads in term ${term} after ${silence}`);
@@ -198,7 +204,7 @@ export class LeadershipChecker implements MemberObserver {
     const { term, leader, identity } = status;
     if (runningUs - timers.changedUs <= this.#overdueUs) return;
     if (leader !== NO_MEMBER) {
-      if (runningUs - (timers.in(term, leader)?.anyUs ?? NEVER) <= this.#overdueUs) return;
+      if (runningUs - timers.heardUs(term, leader) <= this.#overdueUs) return;
       const silence = `${OVERDUE} election timeouts without a message`;
       this.#world.fail("not live", `${name} still follows ${nameOf(leader)} in term ${term} after ${silence}`);
     } else if (voters.includes(identity.member)) {

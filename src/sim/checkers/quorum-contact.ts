@@ -1,13 +1,14 @@
 /**
  * Checks that a quorum stands behind every linearizable response: after the request had arrived, a majority of the
- * voters must have sent something to one leader. A member that responds without that cannot know that it is not behind.
- * Its response is wrong only if it was deposed just then, but this check finds it in a healthy cluster.
+ * voters must have spoken to one leader, in its term. A member that responds without that cannot know that it is not
+ * behind. Its response is wrong only if it was deposed just then, but this check finds it in a healthy cluster.
  */
 import type { MemberId } from "../../base/ids.ts";
 import type { Member } from "../../etcd/member/member.ts";
 import type { Configuration, MemberStatus, Message } from "../../etcd/model.ts";
 import type { MemberObserver, Observed } from "../world/observer.ts";
 import { machineOf, type World } from "../world/world.ts";
+import type { RaftSafety } from "./raft-safety.ts";
 
 const NEVER = Number.NEGATIVE_INFINITY;
 
@@ -19,18 +20,21 @@ interface Used {
 
 export class QuorumContact implements MemberObserver {
   readonly #world: World;
-  /** When each machine last sent a message to each other one, by recipient and then by sender. */
+  readonly #safety: RaftSafety;
+  /** When each machine last sent a message to the leader of its term, by recipient and then by sender. */
   readonly #sentUs: readonly number[][];
   readonly #requestedUs: number[];
   readonly #leaders = new Map<number, Used[]>();
 
-  constructor(world: World, machines: number) {
+  constructor(world: World, safety: RaftSafety, machines: number) {
     this.#world = world;
+    this.#safety = safety;
     this.#sentUs = Array.from({ length: machines }, () => Array<number>(machines).fill(NEVER));
     this.#requestedUs = Array<number>(machines).fill(NEVER);
   }
 
-  sent({ number }: Pick<Observed, "number">, { to }: Message): void {
+  sent({ number }: Pick<Observed, "number">, { to, term }: Message): void {
+    if (this.#safety.leaderOf(term) !== to) return;
     (this.#sentUs[machineOf(to)] as number[])[number] = this.#world.scheduler.nowUs;
   }
 

@@ -176,24 +176,40 @@ export class RaftSafety {
     if (batch.hardState !== null) this.#save(machine, batch.hardState);
   }
 
-  /** Checks a recovered log: it must be the durable log plus a prefix of the unsynced batches. */
-  restarted(machine: number, { base, hardState, entries }: RecoveredLog): void {
+  /**
+   * Returns a function that says why a recovered log is wrong, or null. It must be the log that is durable now, plus a
+   * prefix of the unsynced batches.
+   */
+  recoveryCheck(machine: number): (recovered: RecoveredLog) => string | null {
     const tracked = this.#tracked(machine);
-    const log = new KnownLog(base ?? tracked.durable.base, entries);
-    const expected = tracked.durable.copy();
+    const [expected, pending] = [tracked.durable.copy(), [...tracked.pending]];
     let saved = tracked.hardState;
-    let isFound = isSameLog(log, expected) && isSameVote(saved, hardState);
-    for (const batch of tracked.pending) {
-      if (isFound) break;
-      expected.apply(batch);
-      saved = batch.hardState ?? saved;
-      isFound = isSameLog(log, expected) && isSameVote(saved, hardState);
-    }
-    this.#world.check(isFound, "restart", () => {
-      const durable = `${spanOf(tracked.durable)}, term ${tracked.hardState?.term ?? 0}`;
-      const found = `${spanOf(log)}, term ${hardState.term}`;
-      return `${machineName(machine)} recovered ${found}, which is not its durable log (${durable}) plus a prefix of later writes`;
-    });
+    return ({ base, hardState, entries }) => {
+      const log = new KnownLog(base ?? expected.base, entries);
+      const durable = `${spanOf(expected)}, term ${saved?.term ?? 0}`;
+      while (!isSameLog(log, expected) || !isSameVote(saved, hardState)) {
+        const batch = pending.shift();
+        if (batch === undefined)
+          return `recovers ${spanOf(log)}, term ${hardState.term}, which is not its durable log (${durable}) plus a prefix of later writes`;
+        expected.apply(batch);
+        saved = batch.hardState ?? saved;
+      }
+      return null;
+    };
+  }
+
+  /** Whether the machine has written batches whose sync has not been reported. */
+  hasUnsynced(machine: number): boolean {
+    return this.#tracked(machine).pending.length > 0;
+  }
+
+  /** Checks the log that a new process has recovered, which is durable from now on. */
+  restarted(machine: number, recovered: RecoveredLog): void {
+    const tracked = this.#tracked(machine);
+    const { base, hardState, entries } = recovered;
+    const why = this.recoveryCheck(machine)(recovered);
+    this.#world.check(why === null, "restart", () => `${machineName(machine)} ${why}`);
+    const log = new KnownLog(base ?? tracked.durable.base, entries);
     tracked.durable = log.copy();
     tracked.written = log;
     tracked.pending = [];

@@ -3,10 +3,9 @@
  * random subset of their sectors. Creates, renames and removes are durable only after a directory sync. Every call
  * completes through the scheduler, and may be slow or fail.
  */
-import type { Prng } from "../../base/prng.ts";
+import { Prng } from "../../base/prng.ts";
 import type { Disk, DiskFile } from "../../env/disk.ts";
 import type { DiskPlan } from "../model.ts";
-import type { Scheduler } from "./scheduler.ts";
 
 const SECTOR_BYTES = 512;
 /** Latency of a call that needs no I/O. */
@@ -81,6 +80,10 @@ function withSyncedWrites(file: DiskFile): DiskFile {
   };
 }
 
+interface Timeline {
+  after(delayUs: number, action: () => void): unknown;
+}
+
 /** Runs a completion callback in the calling process, unless that has died. */
 export type RunInProcess = (action: () => void) => void;
 
@@ -95,11 +98,11 @@ export class MachineDisk {
   /** Called at each rename, with the new name. */
   renamed: (name: string) => void = () => {};
   readonly #plan: DiskPlan;
-  readonly #scheduler: Scheduler;
+  readonly #scheduler: Timeline;
   readonly #rng: Prng;
   #root: Directory = newDirectory();
 
-  constructor(plan: DiskPlan, scheduler: Scheduler, rng: Prng) {
+  constructor(plan: DiskPlan, scheduler: Timeline, rng: Prng) {
     this.#plan = plan;
     this.#scheduler = scheduler;
     this.#rng = rng;
@@ -116,6 +119,13 @@ export class MachineDisk {
       return keeps;
     });
     return lost;
+  }
+
+  /** A separate disk with only what is synced on this one. Its calls take no time. */
+  syncedCopy(): Disk {
+    const copy = new MachineDisk(this.#plan, { after: (_, action) => action() }, new Prng(0));
+    copy.#root = crashed(this.#root, () => false);
+    return copy.forProcess((action) => action());
   }
 
   forProcess(run: RunInProcess): Disk {

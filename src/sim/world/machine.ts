@@ -21,6 +21,7 @@ import type { MutationHooks } from "../../etcd/service/mutation-hooks.ts";
 import { takeStartNumber } from "../../etcd/wal/start-number.ts";
 import type { AppendDone } from "../../etcd/wal/wal.ts";
 import type { Batch } from "../checkers/known-log.ts";
+import { checkPowerCut } from "../checkers/power-cut.ts";
 import type { RaftSafety } from "../checkers/raft-safety.ts";
 import { isCompactionFinished } from "../checkers/store-contents.ts";
 import type { MemberApi } from "../model.ts";
@@ -44,6 +45,8 @@ const TURN_US = 20;
 const VISIBLE_MAX_MS = 1_500;
 /** The length of a turn beside other long work, as a share of one between slices. Such work takes many more turns. */
 const BUSY_TURN_SHARE = 0.2;
+/** A power cut is tried on a copy of the disk after one in this many new WAL segments. */
+const SEGMENTS_PER_TRIAL = 8;
 /** A pause costs a process this many heartbeat intervals at most: one late tick, and half the wait for the next. */
 const PAUSE_HEARTBEATS = 1.5;
 /** Mean delay before the supervisor restarts a process that exited. */
@@ -98,6 +101,9 @@ export class Machine implements NetworkPort, Observed {
   #touched = false;
   #hasRun = false;
   #skippedUs = 0;
+  /** The number of new WAL segments, and that number at the last sync. */
+  #segments = 0;
+  #segmentsSynced = 0;
   /** The machine's --initial-cluster; null for a spare that has not been added. */
   #initialCluster: readonly ClusterMember[] | null = null;
   #isRetired = false;
@@ -116,7 +122,9 @@ export class Machine implements NetworkPort, Observed {
     this.clock = new MachineClock(scheduler, scenario.clockRates[number] ?? 1);
     this.tap = new TransportTap(this, world, parts.observers);
     this.disk.renamed = (name) => {
-      if (name.endsWith(".wal")) world.reach("new WAL segment", number);
+      if (!name.endsWith(".wal")) return;
+      this.#segments++;
+      world.reach("new WAL segment", number);
     };
   }
 
@@ -350,11 +358,13 @@ export class Machine implements NetworkPort, Observed {
       initialMembers,
       clock,
       startNumber,
-      storage: this.#storage(opened),
+      storage: this.#storage(opened, () => this.#tryPowerCut(identity, clock)),
     });
     const options = this.logCompactions.applyTo(hooks.member?.(healthy) ?? healthy);
     process.storage = opened;
+    const hadUnsynced = safety.hasUnsynced(this.number);
     safety.restarted(this.number, options.storage);
+    if (hadUnsynced) this.#tryPowerCut(identity, clock);
     safety.storeRecovered(this.number, opened.buffer, opened.buffer.durableBase?.index ?? 0);
     for (const observer of this.#parts.observers) observer.started?.(this);
     this.#serve(process, options);
@@ -441,25 +451,32 @@ export class Machine implements NetworkPort, Observed {
   }
 
   /** Wraps the member's storage to report its writes, syncs and transitions. */
-  #storage(storage: MemberStorage): MemberStorage {
+  #storage(storage: MemberStorage, tryPowerCut: () => void): MemberStorage {
     const { safety, world, observers } = this.#parts;
     const written = (batch: Batch): void => {
       const replaces = safety.written(this.number, batch);
       for (const observer of observers) observer.written?.(this, batch, replaces);
     };
-    const synced = (done: AppendDone): AppendDone => {
+    const synced = (done: AppendDone, snapshot: "made" | "received" | undefined): AppendDone => {
       return (error) => {
-        if (error === null) safety.synced(this.number);
+        if (error === null) {
+          safety.synced(this.number);
+          // These batches also create, rename or remove files. A new segment for a compaction can outlive all others.
+          const isNewSegment = this.#segments > this.#segmentsSynced;
+          this.#segmentsSynced = this.#segments;
+          const isDue = snapshot === "made" || this.#segments % SEGMENTS_PER_TRIAL === 1;
+          if (snapshot === "received" || (isNewSegment && isDue)) tryPowerCut();
+        }
         world.attempt(this.name, () => this.#changes(() => done(error)));
       };
     };
     return storageWith(storage, {
       append: (batch, done) => {
         written({ snapshot: null, ...batch });
-        storage.append(batch, synced(done));
+        storage.append(batch, synced(done, batch.snapshot?.kind));
       },
       compact: (before, done) => {
-        const base = storage.compact(before, synced(done));
+        const base = storage.compact(before, synced(done, "made"));
         if (base === null) return null;
         this.logCompactions.count(world, this.#circumstances());
         written({ snapshot: { kind: "made", base }, hardState: null, entries: [] });
@@ -477,6 +494,11 @@ export class Machine implements NetworkPort, Observed {
         world.count("snapshots installed");
       },
     });
+  }
+
+  #tryPowerCut(identity: Identity, clock: MemberOptions["clock"]): void {
+    const { number, name, disk } = this;
+    checkPowerCut(this.#parts.world, this.#parts.safety, { number, name, identity, clock, disk: disk.syncedCopy() });
   }
 
   /** The conditions under which a log compaction is counted separately for coverage. */
@@ -506,10 +528,8 @@ export class Machine implements NetworkPort, Observed {
 /** Whether the member has work that takes many turns. If turns took no time, nothing could happen between them. */
 function isBusy({ member, storage }: Process): boolean {
   if (member === null || storage === null) return false;
-  const { store, backlog, watches } = member;
-  return (
-    store.generation === null || backlog.length > 0 || watches.behindCount > 0 || !isCompactionFinished(storage.buffer)
-  );
+  const { backlog, watches } = member;
+  return !member.isServing || backlog.length > 0 || watches.behindCount > 0 || !isCompactionFinished(storage.buffer);
 }
 
 function textOf({ voters, learners }: Configuration): string {
