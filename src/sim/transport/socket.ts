@@ -51,6 +51,8 @@ export class Socket implements ByteStream, Direction {
   readonly isDialled: boolean;
   /** If set, it may change each write before that is sent. */
   tamper: ((bytes: Buffer) => void) | null = null;
+  /** Whether only the kernel has it so far, because the process that listens was paused. */
+  awaitsAccept = false;
   /** When bytes last arrived. */
   receivedAtUs = 0;
   readonly #medium: Medium;

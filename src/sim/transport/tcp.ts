@@ -164,7 +164,12 @@ export class Tcp implements Medium {
     // The kernel completes the handshake, also for a paused process.
     const accepted = new Socket(this, host, from, `${dialler.ip}:${30_000 + this.#dials++}`, false);
     socket.establish(accepted);
-    host.run(() => (host.accept === null ? accepted.destroy() : host.accept(accepted)));
+    accepted.awaitsAccept = true;
+    host.run(() => {
+      accepted.awaitsAccept = false;
+      if (host.accept === null) accepted.destroy();
+      else host.accept(accepted);
+    });
     return true;
   }
 

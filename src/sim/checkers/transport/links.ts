@@ -101,7 +101,7 @@ export class LinkChecker {
   /** A snapshot's socket and its handshake timer may outlast the transport until a read of the file returns. */
   stopped({ name, timers, host, snapshotSockets }: Party): void {
     this.#parties.world.count("transport: shutdowns");
-    const open = [...host.sockets].filter(({ isOpen }) => isOpen);
+    const open = [...host.sockets].filter(({ isOpen, awaitsAccept }) => isOpen && !awaitsAccept);
     const reading = [...host.sockets].filter((socket) => snapshotSockets.has(socket));
     const left = open.filter((socket) => !reading.includes(socket));
     if (left.length > 0 || timers > reading.length)
