@@ -38,7 +38,6 @@ export class Endpoint implements Party {
   readonly number: number;
   readonly name: string;
   readonly host: Host;
-  readonly snapshotSockets: WeakSet<Socket> = new WeakSet();
   peers: ReadonlyMap<MemberId, readonly string[]> = new Map();
   removed: ReadonlySet<MemberId> = new Set();
   readyAtUs: number | null = null;
@@ -166,7 +165,7 @@ export class Endpoint implements Party {
     const faulty = snapshotFaults.applyTo(source);
     return checkers.snapshots.send(this, to, faulty.source, faulty.isDamaged, (observed) => {
       this.#onDial = (socket) => {
-        this.snapshotSockets.add(socket);
+        socket.carriesSnapshot = true;
         socket.tamper = faulty.tamper;
       };
       const sent = this.#transport.sendSnapshot(to, observed);

@@ -49,6 +49,8 @@ export class Socket implements ByteStream, Direction {
   readonly from: number;
   readonly to: number;
   readonly isDialled: boolean;
+  /** Whether it was dialled for a snapshot. */
+  carriesSnapshot = false;
   /** If set, it may change each write before that is sent. */
   tamper: ((bytes: Buffer) => void) | null = null;
   /** Whether only the kernel has it so far, because the process that listens was paused. */

@@ -54,7 +54,7 @@ export class LinkChecker {
     this.#checkWanted(sender, socket, "dials");
     if (++this.#link(sender, to).dials > DIALS_MAX)
       parties.fail(`${sender.name} has dialled ${machineName(to)} ${DIALS_MAX} times within ${POLL_US / 1000} ms`);
-    if (sender.snapshotSockets.has(socket)) return;
+    if (socket.carriesSnapshot) return;
     if (connectionsOf(sender, to).length > 1) parties.world.count("transport: priority connections");
     else if (this.#awaitsRemoval(sender, to)) {
       this.#link(sender, to).removedDialsUs.push(parties.nowUs);
@@ -99,10 +99,10 @@ export class LinkChecker {
   }
 
   /** A snapshot's socket and its handshake timer may outlast the transport until a read of the file returns. */
-  stopped({ name, timers, host, snapshotSockets }: Party): void {
+  stopped({ name, timers, host }: Party): void {
     this.#parties.world.count("transport: shutdowns");
     const open = [...host.sockets].filter(({ isOpen, awaitsAccept }) => isOpen && !awaitsAccept);
-    const reading = [...host.sockets].filter((socket) => snapshotSockets.has(socket));
+    const reading = [...host.sockets].filter((socket) => socket.carriesSnapshot);
     const left = open.filter((socket) => !reading.includes(socket));
     if (left.length > 0 || timers > reading.length)
       this.#parties.fail(`${name} has closed its transport, but still has ${left.length} sockets and ${timers} timers`);
@@ -152,5 +152,5 @@ function dialledBy({ host }: Party, to: number): Socket[] {
 
 /** The open connections that carry the sender's messages. */
 function connectionsOf(sender: Party, to: number): Socket[] {
-  return dialledBy(sender, to).filter((socket) => !sender.snapshotSockets.has(socket));
+  return dialledBy(sender, to).filter((socket) => !socket.carriesSnapshot);
 }

@@ -4,7 +4,7 @@
  */
 import type { MemberId } from "../../../base/ids.ts";
 import type { TransportPlan } from "../../transport/plan.ts";
-import type { Host, Socket } from "../../transport/socket.ts";
+import type { Host } from "../../transport/socket.ts";
 import type { Tcp } from "../../transport/tcp.ts";
 import { memberId, type World } from "../../world/world.ts";
 
@@ -13,7 +13,6 @@ export interface Party {
   readonly number: number;
   readonly name: string;
   readonly host: Host;
-  readonly snapshotSockets: WeakSet<Socket>;
   /** As last passed to `setPeers`. */
   readonly peers: ReadonlyMap<MemberId, readonly string[]>;
   readonly removed: ReadonlySet<MemberId>;

@@ -44,7 +44,7 @@ interface OpenSink {
 const STRAGGLER_US = 30_000_000;
 /** The time that the data of an abandoned transfer needs to arrive, once nothing holds it. */
 const SETTLED_US = 100_000;
-/** A transport that has nothing to wait for may leave a transfer or a sink alone for this long. */
+/** A transport that has nothing to wait for may leave a transfer alone for this long. */
 const IDLE_MAX_US = 500_000;
 
 export class SnapshotChecker {
@@ -227,7 +227,7 @@ export class SnapshotChecker {
     const receiver = parties.all[to] ?? null;
     const theirs = receiver === null ? new Calls() : this.#callsOf(receiver);
     if (calls.pending > 0) return;
-    const sockets = [...sender.host.sockets].filter((socket) => socket.to === to && sender.snapshotSockets.has(socket));
+    const sockets = [...sender.host.sockets].filter((socket) => socket.to === to && socket.carriesSnapshot);
     const heardUs = Math.max(startUs, calls.lastUs, sender.runningSinceUs, ...sockets.map((s) => s.receivedAtUs));
     // Either the peer has been silent all the time, or the connection works and neither side is doing anything.
     const isStuck =
@@ -253,9 +253,10 @@ export class SnapshotChecker {
   #checkNeeded({ receiver, from, key }: OpenSink): void {
     const { nowUs } = this.#parties;
     const { pending, lastUs } = this.#callsOf(receiver);
-    if (pending > 0 || Math.max(lastUs, receiver.runningSinceUs) + IDLE_MAX_US > nowUs) return;
+    if (pending > 0 || Math.max(lastUs, receiver.runningSinceUs) + SETTLED_US > nowUs) return;
     if (this.#transfersOf(key).some(({ endUs }) => endUs === null)) return;
-    if (receiver.host.sockets.values().some(({ to, peer }) => to === from && peer?.isOpen === false)) return;
+    if (receiver.host.sockets.values().some(({ to, peer }) => to === from && peer?.carriesSnapshot && !peer.isOpen))
+      return;
     this.#parties.fail(`${receiver.name} keeps a partial snapshot from ${machineName(from)}, whose transfer has ended`);
   }
 
