@@ -2,6 +2,7 @@
  * Controls the members' failpoints through gofail's protocol, which etcd-ts's fault-injectable entry point speaks too.
  * The endpoint has no authentication, so it listens on 127.0.0.1, and only in runs whose faults need it.
  */
+import { type HttpRequest, MemberHttp } from "../host/member-http.ts";
 import type { Ports } from "../host/ports.ts";
 import { localUrl } from "./proxies.ts";
 
@@ -88,7 +89,7 @@ export class MemberFailpoints {
     if (this.#claimOf(member, point) !== undefined) throw new Error(`another fault has armed ${point} on ${member}`);
     const claim: Claim = { ...arming, member, hasPanicked: false, isDueAtStart: false };
     this.#claims.add(claim);
-    const url = `${localUrl(this.#ports.get(member) as number)}/${point}`;
+    const [origin, path] = [localUrl(this.#ports.get(member) as number), `/${point}`];
     // etcd-ts has one thread, so it does not respond while it sleeps.
     const timeoutMs = REQUEST_TIMEOUT_MS + (sleepMs ?? 0);
     return {
@@ -96,20 +97,20 @@ export class MemberFailpoints {
         return claim.hasPanicked;
       },
       async arm() {
-        const { ok, text } = await request(url, { method: "PUT", body: termsOf(arming) }, timeoutMs);
+        const { ok, text } = await request(origin, { method: "PUT", path, body: termsOf(arming) }, timeoutMs);
         if (!ok) throw new Error(text);
       },
       armAtNextStart() {
         claim.isDueAtStart = true;
       },
       async count() {
-        const { ok, text } = await request(`${url}/count`, {}, timeoutMs);
+        const { ok, text } = await request(origin, { method: "GET", path: `${path}/count` }, timeoutMs);
         return ok ? Number(text) : null;
       },
       async disarm() {
         claim.isDueAtStart = false;
         // An error response means that the point was not armed.
-        await request(url, { method: "DELETE" }, timeoutMs);
+        await request(origin, { method: "DELETE", path }, timeoutMs);
       },
       release: () => void this.#claims.delete(claim),
     };
@@ -133,13 +134,14 @@ function termsOf({ point, sleepMs }: Arming): string {
   return sleepMs === null ? `panic("${point}")` : `1*sleep(${sleepMs})`;
 }
 
-async function request(url: string, init: RequestInit, timeoutMs: number): Promise<{ ok: boolean; text: string }> {
+async function request(origin: string, sent: HttpRequest, timeoutMs: number): Promise<{ ok: boolean; text: string }> {
+  const http = new MemberHttp(origin, undefined);
   try {
-    // No connection is kept, because the member may exit at any moment.
-    const headers = { connection: "close" };
-    const response = await fetch(url, { ...init, headers, signal: AbortSignal.timeout(timeoutMs) });
-    return { ok: response.ok, text: (await response.text()).trim() };
+    const { status, body } = await http.send(sent, timeoutMs);
+    return { ok: status >= 200 && status < 300, text: body.toString().trim() };
   } catch (cause) {
     throw new Error("its failpoint endpoint does not respond", { cause });
+  } finally {
+    http.close();
   }
 }

@@ -1,4 +1,7 @@
-/** HTTP requests to a member's client port, for its metrics and profiles. */
+/**
+ * HTTP requests to a member, for its metrics, profiles and failpoints. They have agents of their own, because `fetch`
+ * and Node's global agents lead through HTTP_PROXY if NODE_USE_ENV_PROXY is set.
+ */
 
 import { Agent as HttpAgent, request as requestHttp } from "node:http";
 import { Agent as HttpsAgent, request as requestHttps } from "node:https";
@@ -10,6 +13,12 @@ import { renewedContext, type TlsOptions } from "../../env/node/streams-tls.ts";
 export const BODY_MAX_BYTES: number = 16 * 1024 * 1024;
 
 const secureContexts = new WeakMap<TlsOptions, () => SecureContext>();
+
+export interface HttpRequest {
+  readonly method: "GET" | "PUT" | "DELETE";
+  readonly path: string;
+  readonly body?: string;
+}
 
 export interface HttpResponse {
   readonly status: number;
@@ -36,9 +45,14 @@ export class MemberHttp {
 
   /** Like `get`, but rejects with the cause. */
   request(path: string, timeoutMs: number, signal?: AbortSignal): Promise<HttpResponse> {
+    return this.send({ method: "GET", path }, timeoutMs, signal);
+  }
+
+  /** Like `request`, with any method. */
+  send({ method, path, body }: HttpRequest, timeoutMs: number, signal?: AbortSignal): Promise<HttpResponse> {
     return new Promise((resolve, reject) => {
       const request = this.#agent instanceof HttpsAgent ? requestHttps : requestHttp;
-      const outgoing = request(`${this.#endpoint}${path}`, { agent: this.#agent, signal }, (incoming) => {
+      const outgoing = request(`${this.#endpoint}${path}`, { method, agent: this.#agent, signal }, (incoming) => {
         const parts: Buffer[] = [];
         let bytes = 0;
         incoming.on("data", (part: Buffer) => {
@@ -60,7 +74,7 @@ export class MemberHttp {
         }
       };
       outgoing.on("error", end);
-      outgoing.end();
+      outgoing.end(body);
     });
   }
 
