@@ -71,14 +71,6 @@ function socketOf(text: string): Endpoint | null {
   return { text, address: { host, port: Number(port), path: url.path }, secure: url.secure };
 }
 
-/** Splits a comma-separated list of endpoints, dropping empty entries. */
-export function splitEndpoints(text: string): string[] {
-  return text
-    .split(",")
-    .map((part) => part.trim())
-    .filter((part) => part !== "");
-}
-
 /** Parses a member's client URL. Returns null for one that this client cannot use. */
 export function parseAdvertised(url: string): Endpoint | null {
   try {

@@ -6,6 +6,7 @@
 import type { Command, Option } from "commander";
 import { parseBoolean } from "../base/boolean.ts";
 import { CommandError, ExitCode } from "./errors.ts";
+import { parseList } from "./list.ts";
 
 /** The command that the words of a command line select. */
 export interface Selection {
@@ -16,7 +17,7 @@ export interface Selection {
   readonly wantsHelp: boolean;
 }
 
-/** A flag's value: a boolean, a text, or all texts of a repeatable flag. */
+/** A flag's value: a boolean, a text, or the items of a list, which each repetition of the flag extends. */
 export type FlagValue = boolean | string | readonly string[];
 
 export interface CommandLine {
@@ -79,7 +80,8 @@ export function parseWords(command: Command, words: readonly string[]): CommandL
     else if (isHelp(word)) wantsHelp = true;
     else {
       const [option, value] = readFlag(command, word, rest);
-      given.set(option, option.variadic ? [...((given.get(option) ?? []) as string[]), value as string] : value);
+      const items = option.variadic ? parseList(value as string, `--${option.name()}`) : null;
+      given.set(option, items === null ? value : [...((given.get(option) ?? []) as string[]), ...items]);
     }
   }
   return { args, separator: null, given, wantsHelp };

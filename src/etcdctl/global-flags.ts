@@ -2,11 +2,11 @@
 import { Option } from "commander";
 import { parseBoolean } from "../base/boolean.ts";
 import { durationError, parseDurationMs } from "../base/duration.ts";
-import { splitEndpoints } from "../client/endpoints.ts";
 import type { CommandLine, FlagValue } from "./command-line.ts";
 import { FORMATS, type Format, type GlobalFlags, type World } from "./context.ts";
 import { DISCOVERY_OPTIONS, discoverEndpoints } from "./discovery.ts";
 import { badArguments, CommandError, ExitCode } from "./errors.ts";
+import { parseList } from "./list.ts";
 import { credentials, LOGIN_OPTIONS } from "./login.ts";
 import { parseCount } from "./text.ts";
 import { TLS_OPTIONS, tlsFlags } from "./tls.ts";
@@ -56,7 +56,8 @@ export async function globalFlags(line: CommandLine, world: World, formats: read
   const serverName = discovery.allowsHttp ? "" : discovery.domain;
   const skipVerify = isOn("insecure-skip-tls-verify");
   const tls = tlsFlags({ ...files, skipVerify, serverName }, isOn("insecure-transport"));
-  const listed = values.get("endpoints") === undefined ? null : splitEndpoints(text("endpoints"));
+  const items = values.get("endpoints") as readonly string[] | undefined;
+  const listed = items?.map((item) => item.trim()).filter((item) => item !== "") ?? null;
   const endpoints =
     discovery.domain === "" ? (listed ?? [DEFAULT_ENDPOINT]) : await discoverEndpoints(discovery, listed, world);
   const token = text("auth-jwt-token");
@@ -70,9 +71,20 @@ function flagValue(option: Option, { given }: CommandLine, environment: World["e
   const variable = `ETCDCTL_${option.name().toUpperCase().replaceAll("-", "_")}`;
   const text = environment[variable];
   if (!text) return given.get(option) ?? option.defaultValue;
+  if (!given.has(option) && option.variadic) return listOfVariable(variable, text, option);
   if (!given.has(option)) return option.required ? text : parseBoolean(text) === true;
   const conflict = `conflicting environment variable "${variable}" is shadowed by corresponding command-line flag`;
   throw new CommandError(ExitCode.ERROR, `${conflict} (either unset environment variable or disable flag)`);
+}
+
+/** Go's etcdctl ignores a variable with bad quoting, and so sends the command to its default endpoint instead. */
+function listOfVariable(variable: string, text: string, option: Option): readonly string[] {
+  try {
+    return parseList(text, `--${option.name()}`);
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    throw new CommandError(ExitCode.ERROR, `${variable}: ${error.message}`);
+  }
 }
 
 function duration(text: string, flag: string): number {

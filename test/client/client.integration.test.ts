@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { parseEndpoint, splitEndpoints, withDefaultScheme } from "../../src/client/endpoints.ts";
+import { parseEndpoint, withDefaultScheme } from "../../src/client/endpoints.ts";
 import { EndpointError, isRetriable } from "../../src/client/errors.ts";
 import { compare } from "../../src/client/txn.ts";
 import { nodeClock } from "../../src/env/node/clock.ts";
@@ -42,7 +42,6 @@ test("endpoints are parsed with and without scheme and port", () => {
   assert.deepEqual(read("http://[::1]:2380"), ["::1", 2380, false]);
   assert.deepEqual(read("http://[::1]"), ["::1", 2379, false]);
   for (const bad of ["", "ftp://x:1", "http://", "a:b:c"]) assert.throws(() => parseEndpoint(bad), EndpointError, bad);
-  assert.deepEqual(splitEndpoints("a:1, b:2,,"), ["a:1", "b:2"]);
 });
 
 test("an endpoint may be a Unix socket, whose name is its host", () => {

@@ -70,6 +70,20 @@ test("--endpoints accumulates, 0s lifts the dial timeout, and bad values are nam
     await assert.rejects(flagsOf(`--${flag}`), { exitCode: 128, message: new RegExp(`"--${flag.split("=")[0]}"`) });
 });
 
+test("--endpoints and its variable are lines of CSV", async () => {
+  const endpointsOf = async (ETCDCTL_ENDPOINTS: string) => (await flagsOf("", { ETCDCTL_ENDPOINTS })).endpoints;
+  for (const text of ['"a:1","b:2"', 'a:1," b:2"\r\n', "a:1, b:2,,", "\na:1,b:2\nc:3"]) {
+    assert.deepEqual(await endpointsOf(text), ["a:1", "b:2"], text);
+    const line = parseWords(program, ["--endpoints", text, '--endpoints="unix://x,""y"""']);
+    const { endpoints } = await globalFlags(line, { environment: {} } as World, FORMATS);
+    assert.deepEqual(endpoints, ["a:1", "b:2", 'unix://x,"y"'], text);
+  }
+  await assert.rejects(endpointsOf('"a:1", "b:2"'), {
+    exitCode: 1,
+    message: String.raw`ETCDCTL_ENDPOINTS: invalid argument "\"a:1\", \"b:2\"" for "--endpoints" flag: parse error on line 1, column 8: bare " in non-quoted-field`,
+  });
+});
+
 const ZONE = {
   "_etcd-client-ssl._tcp.etcd.test": ["b.etcd.test.:2:20", "a.etcd.test:1:10"],
   "_etcd-client._tcp.etcd.test": ["c.etcd.test:3:0"],

@@ -37,6 +37,11 @@ export const SESSION: Readonly<Record<string, readonly (Step | string)[]>> = {
     { line: "get a", environment: { ETCDCTL_HEX: "1", ETCDCTL_WRITE_OUT: "" } },
     "put a 12345678901234567890 --max-request-bytes 10",
     "get a --max-recv-bytes 10",
+    String.raw`--endpoints "\"$ENDPOINT\",\"$ENDPOINT\"" --endpoints "$ENDPOINT,\"$ENDPOINT\"\n" end hashkv`,
+    // The unknown flag keeps a list that is wrongly accepted from being dialled.
+    ...['"a', '"a\n', '"a""', '"a"b', 'é,a"', '"a", "b"', '\n"a\r\nb"c', '"a\nb', "\n"].map(
+      (list) => `get a --endpoints ${JSON.stringify(list)} --bogus`,
+    ),
     "get a --bogus=1",
     "get a -z",
     "get a --limit",
