@@ -66,6 +66,22 @@ export function isSystemError(error: unknown): error is Error & { readonly sysca
   return error instanceof Error && "syscall" in error;
 }
 
+/** Whether the error is a system error with one of the codes. */
+export function hasCode(error: unknown, codes: readonly string[]): boolean {
+  return isSystemError(error) && codes.includes(error.code ?? "");
+}
+
+/** Calls `action`. Returns false if that throws a system error with one of the codes, and rethrows any other error. */
+export function succeeds(codes: readonly string[], action: () => unknown): boolean {
+  try {
+    action();
+    return true;
+  } catch (error) {
+    if (hasCode(error, codes)) return false;
+    throw error;
+  }
+}
+
 const FULL_DISK_CODES: readonly string[] = ["ENOSPC", "EDQUOT", "EFBIG", "EROFS", "EIO"];
 
 /** Whether the error, or its cause, is of a disk that accepts no more writes. That is neither bad input nor a bug. */

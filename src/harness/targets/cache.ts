@@ -22,7 +22,7 @@ import {
 import { homedir } from "node:os";
 import { dirname, isAbsolute, join } from "node:path";
 import { type OwnerState, stateOf, thisProcess } from "../host/owner.ts";
-import { isSystemError } from "../model/exit.ts";
+import { hasCode, succeeds } from "../model/exit.ts";
 import { TargetError } from "./target.ts";
 
 /** A folder of the cache. Beyond `entriesMax`, the least recently used entries that no process claims are evicted. */
@@ -166,19 +166,4 @@ function claimantState(file: string): OwnerState {
 /** The time since the last change, or 0 if another process has just removed the file. */
 function ageMsOf(path: string): number {
   return Date.now() - (statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? Date.now());
-}
-
-/** Returns false if `action` throws a system error with one of these codes. Rethrows any other error. */
-function succeeds(codes: readonly string[], action: () => unknown): boolean {
-  try {
-    action();
-    return true;
-  } catch (error) {
-    if (hasCode(error, codes)) return false;
-    throw error;
-  }
-}
-
-function hasCode(error: unknown, codes: readonly string[]): boolean {
-  return isSystemError(error) && codes.includes(error.code ?? "");
 }

@@ -24,7 +24,7 @@ export const JOURNAL_FILE = "night.jsonl";
 /** The owner touches the journal this often, as a sign of life for those who cannot see its process. */
 const HEARTBEAT_MS = 2000;
 /** After this long without a heartbeat, another process may take the suite run over. */
-const TAKEOVER_MS = 60_000;
+export const TAKEOVER_MS = 60_000;
 const POLL_MS = 200;
 
 /** By folder, the heartbeats of the suite runs that this process owns. */
@@ -42,7 +42,9 @@ export interface SuiteJournal {
   readonly host: JournalHeader["machine"] | null;
   /** The state of the process that last owned the suite run; `gone` if it gave that up. */
   readonly owner: OwnerState;
-  /** Whether that process has given it up, rather than being killed or still at work. */
+  /** How often a process has started or resumed it. */
+  readonly starts: number;
+  /** Whether its last owner has given it up, rather than being killed or still at work. */
   readonly isReleased: boolean;
   /** The wall-clock time of the last line or heartbeat. */
   readonly modifiedMs: number;
@@ -134,6 +136,7 @@ function readJournal(reportsDir: string, name: string): SuiteJournal | null {
     probes: lines.flatMap((line) => (line.type === "probe" ? [line.times] : [])),
     host: lines.find((line) => line.type === "host")?.machine ?? null,
     owner: owner?.type === "owner" ? stateOf(owner) : "gone",
+    starts: lines.filter((line) => line.type === "owner").length,
     isReleased: owner?.type !== "owner",
     modifiedMs: statSync(file).mtimeMs,
   };

@@ -14,6 +14,7 @@ import { omissionTexts, type SuiteHistoryReader } from "../../stored/suite-histo
 import type { Attempt } from "../attempt.ts";
 import { createJournal, hasHeartbeat, readJournals, type SuiteJournal, takeOwnership } from "../folder/journal.ts";
 import type { JournalHeader } from "../folder/journal-format.ts";
+import { withStartLock } from "../folder/start-lock.ts";
 import type { Repositories } from "../onset/repositories.ts";
 import type { Suite } from "../suite.ts";
 import { digestOf, possibleDigests } from "./digest.ts";
@@ -60,31 +61,62 @@ export type OpenSuiteRun = Pick<SuiteJournal, "name" | "header" | "attempts" | "
 
 /** Resumes the suite's last run if it was interrupted, and otherwise starts a new one. Rejects with `RunError`. */
 export async function openSuiteRun(options: Omit<SuiteRunOptions, "run">): Promise<OpenSuiteRun> {
-  const { suite, reportsDir, seed, shard, randomSeed, now, startOver, version, progress, pods } = options;
+  const { suite, reportsDir, seed, startOver, version, progress } = options;
   checkReportsDir(reportsDir);
   refuseForeignFiles(reportsDir);
-  const asksWith = (digest: string): string =>
-    JSON.stringify([digest, suite.label, shard, ...(pods === undefined ? [] : [pods])]);
-  const last = readJournals(reportsDir, suite.name).at(-1);
-  if (last?.owner === "running")
-    throw new RunError(`${last.folder}: this suite is already running; choose another directory with --out`, "usage");
+  const journals = readJournals(reportsDir, suite.name);
+  const running = journals.find(({ owner }) => owner === "running");
+  if (running !== undefined) throw alreadyRunning(running.folder);
+  const last = journals.at(-1);
   const history = options.readHistory(reportsDir);
   for (const text of omissionTexts(history)) progress.log(text);
   const isOver = last === undefined || history.suiteRuns.some(({ night }) => night === last.name);
   if (!isOver) {
     const { header, modifiedMs } = last;
-    const asksSame = possibleDigests(suite).map(asksWith).includes(header.asks);
+    const asksSame = possibleDigests(suite).some((digest) => asksOf(digest, options) === header.asks);
     const isSame = asksSame && header.faultlineVersion === version && (seed ?? header.seed) === header.seed;
     const isResumable = !startOver && isSame && Date.now() - modifiedMs < RESUMABLE_MS;
     const attempts = last.attempts.map((attempt) => withOriginalNames(attempt, suite));
     if (isResumable && (await hasSameBuilds(attempts, options)) && (await isAbandoned(last, options))) {
+      const resumed = asOnlyStart(journals, options, () => {
+        takeOwnership(last.folder);
+        return { ...last, attempts };
+      });
       progress.log(`resuming ${last.name} after ${plural(last.attempts.length, "run")}; use --new to start over`);
-      takeOwnership(last.folder);
-      return { ...last, attempts };
+      return resumed;
     }
     const state = last.owner === "gone" ? "was interrupted" : "may still be running elsewhere";
     progress.log(`${last.name} ${state} and is not resumed; its results stay in its folder`);
   }
+  return asOnlyStart(journals, options, () => createSuiteRun(options));
+}
+
+/** Calls `start` unless another process has started the suite since `seen` was read. The two are one atomic step. */
+function asOnlyStart(
+  seen: readonly SuiteJournal[],
+  { reportsDir, suite }: Omit<SuiteRunOptions, "run">,
+  start: () => OpenSuiteRun,
+): OpenSuiteRun {
+  const startsSeen = new Map(seen.map(({ name, starts }) => [name, starts]));
+  const opened = withStartLock(reportsDir, suite.name, () => {
+    const rival = readJournals(reportsDir, suite.name).find(({ name, starts }) => starts !== startsSeen.get(name));
+    if (rival !== undefined) throw alreadyRunning(rival.folder);
+    return start();
+  });
+  if (opened === null) throw alreadyRunning(reportsDir);
+  return opened;
+}
+
+function alreadyRunning(folder: string): RunError {
+  return new RunError(`${folder}: this suite is already running; choose another directory with --out`, "usage");
+}
+
+function asksOf(digest: string, { suite, shard, pods }: Omit<SuiteRunOptions, "run">): string {
+  return JSON.stringify([digest, suite.label, shard, ...(pods === undefined ? [] : [pods])]);
+}
+
+function createSuiteRun(options: Omit<SuiteRunOptions, "run">): OpenSuiteRun {
+  const { suite, reportsDir, seed, randomSeed, now, version } = options;
   const startedAt = now();
   const name = makeRunFolder(reportsDir, suite.name, startedAt);
   const folder = join(reportsDir, name);
@@ -94,7 +126,7 @@ export async function openSuiteRun(options: Omit<SuiteRunOptions, "run">): Promi
     suite: suite.name,
     seed: seed ?? randomSeed(),
     startedAt: startedAt.toISOString(),
-    asks: asksWith(digestOf(suite)),
+    asks: asksOf(digestOf(suite), options),
     faultlineVersion: version,
     machine: { cpu, cores, usableCores, node, filesystem: filesystemOf(realpathSync(folder)) },
   };

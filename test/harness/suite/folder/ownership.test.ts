@@ -1,11 +1,21 @@
 /** Resuming and pruning suite runs whose owners this process cannot see. */
 import assert from "node:assert/strict";
-import { appendFileSync, existsSync, readFileSync, statSync, utimesSync } from "node:fs";
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
 import { releaseOwnership, takeOwnership } from "../../../../src/harness/suite/folder/journal.ts";
 import { pruneSuiteRuns } from "../../../../src/harness/suite/folder/retention.ts";
+import { withStartLock } from "../../../../src/harness/suite/folder/start-lock.ts";
 import { fakeSuiteRunner, suiteOf } from "../fake-runner.ts";
 
 const SUITE = await suiteOf("name: own\nbudget: 10m\nmustFail: null\nplans: [steady]\nkeep: { suiteRuns: 1 }\n");
@@ -69,6 +79,38 @@ test("an owner has a heartbeat until it leaves, and a newer suite run does not d
   assert.ok(beats());
   releaseOwnership(dirname(journal));
   assert.ok(!beats());
+});
+
+test("of two starts that both find a suite run to resume, the second is refused", async (t) => {
+  const { fake, night } = await unfinished(t, "", 0);
+  const [first, second] = await Promise.allSettled([fake.run(SUITE, passes), fake.run(SUITE, passes)]);
+  assert.equal(first.value?.night, night);
+  assert.match(second.reason?.message, /this suite is already running/);
+  assert.equal(readSuiteHistory(fake.reports).suiteRuns.length, 1);
+});
+
+test("the start of a suite keeps out only that suite, and leaves no lock, even after an error", (t) => {
+  const { reports } = fakeSuiteRunner(t);
+  const start = (suite: string) => withStartLock(reports, suite, () => suite);
+  assert.deepEqual(
+    withStartLock(reports, "own", () => ["own", "other", "own"].map(start)),
+    [null, "other", null],
+  );
+  assert.throws(() => withStartLock(reports, "own", () => assert.fail("broken")), /broken/);
+  assert.deepEqual(readdirSync(reports), []);
+});
+
+test("the lock of a start in another container, or a damaged one, is taken over after a minute", async (t) => {
+  for (const holder of [OTHER_CONTAINER.trim(), ""]) {
+    const fake = fakeSuiteRunner(t);
+    const file = join(fake.reports, ".own.lock", "holder");
+    mkdirSync(dirname(file));
+    writeFileSync(file, holder);
+    await assert.rejects(fake.run(SUITE, passes), /this suite is already running/);
+    touch(file, 61);
+    await fake.run(SUITE, passes);
+    assert.equal(existsSync(dirname(file)), false);
+  }
 });
 
 test("an owner that was taken over stops, and writes no further line", async (t) => {
