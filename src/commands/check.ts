@@ -3,6 +3,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { checkPath } from "../harness/run/check-path.ts";
+import { wasNotStored } from "../harness/run/layouts.ts";
 import { redact } from "../harness/secrets/known.ts";
 import { HISTORY_FORMATS } from "../harness/stored/import/formats.ts";
 import { RUN_FILES } from "../harness/stored/run-files.ts";
@@ -31,6 +32,7 @@ export const CHECK: Command = defineCommand({
     const onProgress = (text: string): void => progress.status(text);
     const checking = checkPath(options.path, registry, options.trust === true, { ...options, onProgress });
     const verdict = redact(await checking.finally(() => progress.end()));
-    return checkDocument(verdict, existsSync(join(options.path, RUN_FILES.samples)) ? options.path : null);
+    const folder = existsSync(join(options.path, RUN_FILES.samples)) ? options.path : null;
+    return checkDocument(verdict, folder, !wasNotStored(verdict));
   },
 });

@@ -5,6 +5,7 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { refuseReadOnly } from "../harness/run/folder.ts";
 import { requireConfined } from "../harness/stored/confined-path.ts";
 import { DASHBOARD_FILE, refuseForeignFiles } from "../harness/stored/reports-folder.ts";
 import { RUN_FILES } from "../harness/stored/run-files.ts";
@@ -32,6 +33,7 @@ export const REPORT: Command = defineCommand({
       if (open) throw new CommandError("--open cannot be used with --csv, which writes no page");
       if (second !== undefined) throw new CommandError("--csv takes one run");
       await requireFinishedRun(folder);
+      refuseReadOnly(folder, "the CSV files belong in it");
       const { writeCsv } = await import("../harness/report/csv.ts");
       return { text: writeCsv(folder).join("\n") };
     }
@@ -54,9 +56,11 @@ async function writePage(folder: string, second: string | undefined): Promise<st
     const { writeDashboard } = await import("../harness/report/dashboard/write.ts");
     const { restatingReader } = await import("../harness/suite/folder/stored-commands.ts");
     refuseForeignFiles(folder, [DASHBOARD_FILE]);
+    refuseReadOnly(folder, "the index belongs in it");
     return writeDashboard(folder, restatingReader(thisInvocation()));
   }
   for (const run of [folder, ...(second === undefined ? [] : [second])]) await requireFinishedRun(run);
+  refuseReadOnly(second ?? folder, "the report belongs in it");
   if (second === undefined) {
     const { writeRunReport } = await import("../harness/run/report.ts");
     const { relinkPage } = await import("../harness/report/dashboard/back-links.ts");

@@ -200,8 +200,9 @@ export interface CheckOptions extends TrustOptions {
 }
 
 /**
- * Checks a run folder, whose verdict.json is rewritten, or a history file. Rejects with `RunError` if it cannot be
- * read, and with `PlanError` if it needs a plugin that is missing or not allowed.
+ * Checks a run folder or a history file. The folder's verdict.json is rewritten; if that fails, the verdict has a
+ * warning. Rejects with `RunError` if the input cannot be read, and with `PlanError` if it needs a plugin that is
+ * missing or not allowed.
  */
 export async function check(path: string, options: CheckOptions = {}): Promise<Verdict> {
   const fields = { format: z.enum(HISTORY_FORMATS), initial: z.union([z.number(), z.string(), z.null()]) };

@@ -17,6 +17,7 @@ export const whyNoSmallDisk: string | false = ((): string | false => {
 export interface SmallDisk {
   readonly folder: string;
   resize(mebibytes: number): void;
+  makeReadOnly(): void;
   end(): void;
 }
 
@@ -32,6 +33,7 @@ export function smallDisk(mebibytes: number): SmallDisk {
   return {
     folder,
     resize: (size) => mount(`remount,size=${size}m`),
+    makeReadOnly: () => mount("remount,ro"),
     end() {
       spawnSync("umount", ["-l", folder]);
       rmSync(folder, { recursive: true, force: true });

@@ -52,15 +52,15 @@ export function verdictDocument(verdict: Verdict, context: VerdictContext): Resu
   };
 }
 
-/** The result of `faultline check`. `folder` is null for a history on its own. */
-export function checkDocument(verdict: Verdict, folder: string | null): ResultDocument {
+/** The result of `faultline check`. `folder` is null for a history on its own. A report shows only a stored verdict. */
+export function checkDocument(verdict: Verdict, folder: string | null, isStored = true): ResultDocument {
   const document = verdictDocument(verdict, { folder, ifPassed: verdict.checks.map(checkText) });
   const blocks = verdict.checks.flatMap(({ check, findings }) =>
     findings.map((finding) => `${check}: ${findingLines(finding).join("\n")}`),
   );
   const findings: ResultSection = { title: "Findings", only: ["terminal"], verbose: true, blocks };
   const steps =
-    folder === null || verdict.outcome.status !== "FAIL"
+    folder === null || !isStored || verdict.outcome.status !== "FAIL"
       ? []
       : [{ text: "Write the report for this verdict:", command: commandText(thisInvocation(), ["report", folder]) }];
   return { ...document, next: [...steps, ...(document.next ?? [])], sections: [findings, ...document.sections] };

@@ -1,12 +1,24 @@
 /** Creates a uniquely named folder for each run. */
-import { existsSync, mkdirSync, statSync } from "node:fs";
+import { accessSync, constants, existsSync, mkdirSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { hasCode } from "../model/exit.ts";
 import { RunError } from "./error.ts";
 
 /** Throws `RunError` if `reportsDir` exists but is not a directory, so that the run fails before any slow setup. */
 export function checkReportsDir(reportsDir: string): void {
   if (existsSync(reportsDir) && !statSync(reportsDir).isDirectory())
     throw new RunError(`${reportsDir} is not a folder; choose another with --out`, "usage");
+}
+
+/** Throws `RunError` if this process may not write into a stored folder. `why` says why it would have to. */
+export function refuseReadOnly(folder: string, why: string): void {
+  try {
+    accessSync(folder, constants.W_OK);
+  } catch (error) {
+    // The folder's readers report any other error.
+    if (!hasCode(error, ["EACCES", "EPERM", "EROFS"])) return;
+    throw new RunError(`${folder} is read-only, and ${why}; use a copy that you can write to`, "environment");
+  }
 }
 
 /**

@@ -9,6 +9,7 @@ import type { Recorder } from "../history/recorder.ts";
 import type { Invocation } from "../invocation.ts";
 import type { HealthyPeriod } from "../metrics/degradation.ts";
 import type { AccountEntry } from "../model/account.ts";
+import type { RunEvent } from "../model/events.ts";
 import type { CustomRecord, HistoryHeader } from "../model/history.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
@@ -22,12 +23,20 @@ export interface HistoryLayout {
   /** Starts to store the history of a load that is about to begin. Throws system errors. */
   record(options: RecordingOptions): Recording;
   /**
-   * Checks a stored run again, and writes its verdict.json. A killed run cannot pass. Rejects with `RunError`,
+   * Checks a stored run again, and writes nothing into its folder. A killed run cannot pass. Rejects with `RunError`,
    * `RunFileError` or a system error.
    */
-  check(folder: string, registry: Registry, onProgress?: OnProgress): Promise<Verdict>;
-  /** Gives a killed run a verdict and the other files that it lacks. Rejects as `check` does. */
-  concludeKilled(folder: string, registry: Registry): Promise<Verdict>;
+  check(folder: string, registry: Registry, onProgress?: OnProgress): Promise<CheckedRun>;
+  /** Like `check`, for a killed run. It leaves out what the run has already checked. */
+  checkKilled(folder: string, registry: Registry): Promise<CheckedRun>;
+}
+
+export interface CheckedRun {
+  readonly verdict: Verdict;
+  /** The files of a finished run that a killed one lacks. */
+  readonly remains?: { readonly events: readonly RunEvent[]; readonly samples: Samples };
+  /** Set if the folder has lost files, so that the verdict must not replace the stored one. */
+  readonly isPartial?: true;
 }
 
 export interface RecordingOptions {

@@ -10,7 +10,7 @@ import { CheckerThread } from "./thread.ts";
 export const IN_EPOCHS: HistoryLayout = {
   record,
   check: (folder, registry, onProgress) => checkRunInEpochs(folder, registry, { onProgress }),
-  concludeKilled: (folder, registry) => checkRunInEpochs(folder, registry, { repeats: false }),
+  checkKilled: (folder, registry) => checkRunInEpochs(folder, registry, { repeats: false }),
 };
 
 function record(options: RecordingOptions): Recording {

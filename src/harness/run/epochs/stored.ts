@@ -22,20 +22,11 @@ import {
   readEpochsHeader,
 } from "../../stored/epochs/files.ts";
 import { HistoryError } from "../../stored/reader.ts";
-import {
-  isUnfinished,
-  RUN_FILES,
-  readEvents,
-  readPlan,
-  readSamples,
-  writeEvents,
-  writeSamples,
-  writeVerdict,
-} from "../../stored/run-files.ts";
+import { isUnfinished, RUN_FILES, readEvents, readPlan, readSamples } from "../../stored/run-files.ts";
 import { readUnfinished } from "../../stored/unfinished.ts";
 import { checkSettingsOf } from "../evaluate/check-settings.ts";
 import { partialSamples, readKilled } from "../evaluate/remains.ts";
-import { toWriteError } from "../write-error.ts";
+import type { CheckedRun } from "../layout.ts";
 import { EpochChain } from "./chain.ts";
 import { epochInputOf, verdictOfEpochs, withDoubt } from "./step.ts";
 
@@ -60,14 +51,14 @@ interface Replayed {
 }
 
 /**
- * Checks the kept epochs, takes the stored results of the others, and writes verdict.json. Without `repeats`, only the
- * epochs that a killed run left unchecked are checked. Rejects with `RunError`, `RunFileError` or a system error.
+ * Checks the kept epochs, and takes the stored results of the others. Without `repeats`, only the epochs that a killed
+ * run left unchecked are checked. Rejects with `RunError`, `RunFileError` or a system error.
  */
 export async function checkRunInEpochs(
   folder: string,
   registry: Registry,
   { repeats = true, onProgress }: { readonly repeats?: boolean; readonly onProgress?: OnProgress | undefined } = {},
-): Promise<Verdict> {
+): Promise<CheckedRun> {
   const killed = isUnfinished(folder) ? readKilled(folder) : null;
   const plan = readPlan(folder);
   const header = await readEpochsHeader(folder);
@@ -87,19 +78,10 @@ export async function checkRunInEpochs(
   const unfinished = killed && ({ cause: "harness-failed", text } as const);
   const whole = verdictOfEpochs(replayed.merged, { plan, header, events, samples, settings, unfinished });
   const verdict = amendVerdict(whole, repeats ? notRepeated(replayed) : []);
-  try {
-    if (killed !== null) {
-      writeEvents(folder, events);
-      writeSamples(folder, samples);
-    }
-    writeVerdict(folder, verdict);
-  } catch (error) {
-    throw toWriteError(error, folder, verdict);
-  }
-  return verdict;
+  return killed === null ? { verdict } : { verdict, remains: { events, samples } };
 }
 
-/** Checks one epoch from the state that was carried into it, also while its run goes on. Writes nothing. */
+/** Checks one epoch from the state that was carried into it, also while its run goes on. */
 export async function checkEpochAlone(folder: string, facts: EpochFacts, registry: Registry): Promise<Verdict> {
   const events = isUnfinished(folder) ? readUnfinished(folder).events : readEvents(folder);
   const input = epochInputOf(readPlan(folder), registry, facts, events);

@@ -1,4 +1,4 @@
-/** Gives a run that was killed the files of a finished one, from the history and the events that it had written. */
+/** Derives the verdict and the missing files of a killed run from the history and the events that it had written. */
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -7,12 +7,12 @@ import { runChecks } from "../../checks/run-checks.ts";
 import { LEASES } from "../../load/kinds/leases/kind.ts";
 import { KILLED } from "../../model/doubts.ts";
 import { isIdle } from "../../model/plan.ts";
-import type { Verdict } from "../../model/verdict.ts";
 import { settingsOf } from "../../plan/workloads.ts";
 import type { Registry } from "../../registry.ts";
-import { RUN_FILES, readPlan, readSamples, writeEvents, writeSamples, writeVerdict } from "../../stored/run-files.ts";
+import { RUN_FILES, readPlan, readSamples } from "../../stored/run-files.ts";
 import { readRunTables } from "../evaluate/read-tables.ts";
 import { partialSamples, readKilled } from "../evaluate/remains.ts";
+import type { CheckedRun } from "../layout.ts";
 import { sharesStore } from "../observe/load.ts";
 
 /** Whether an unfinished run got as far as its checks. Only samples that it wrote itself have the account's totals. */
@@ -21,10 +21,10 @@ export function isFullyRecorded(folder: string): boolean {
 }
 
 /**
- * Checks an unfinished run, and writes its verdict and the files that it lacks. A violation or a crash fails it, and it
- * is inconclusive otherwise. Rejects with `RunError` if it is still running, or as the readers of its files do.
+ * Checks an unfinished run. A violation or a crash fails it, and it is inconclusive otherwise. Rejects with `RunError`
+ * if it is still running, or as the readers of its files do.
  */
-export async function checkKilledRun(folder: string, registry: Registry, onProgress?: OnProgress): Promise<Verdict> {
+export async function checkKilledRun(folder: string, registry: Registry, onProgress?: OnProgress): Promise<CheckedRun> {
   const unfinished = readKilled(folder);
   const plan = readPlan(folder);
   const tables = await readRunTables(folder, plan, registry, unfinished.events, onProgress);
@@ -46,10 +46,5 @@ export async function checkKilledRun(folder: string, registry: Registry, onProgr
     },
     onProgress,
   );
-  if (!isRecorded) {
-    writeEvents(folder, events);
-    writeSamples(folder, samples);
-  }
-  writeVerdict(folder, verdict);
-  return verdict;
+  return isRecorded ? { verdict } : { verdict, remains: { events, samples } };
 }

@@ -6,7 +6,7 @@ import { checkKilledRun } from "./killed-run.ts";
 import { HistoryLog } from "./log.ts";
 import { checkWholeRun } from "./stored.ts";
 
-export const WHOLE: HistoryLayout = { record, check: checkWholeRun, concludeKilled: checkKilledRun };
+export const WHOLE: HistoryLayout = { record, check: checkWholeRun, checkKilled: checkKilledRun };
 
 function record({ folder, plan, registry, header, recorder, journal, onProgress }: RecordingOptions): Recording {
   const log = new HistoryLog(folder, header, recorder, ({ message }) =>

@@ -9,28 +9,19 @@ import { ABOUT_RUN } from "../../model/outcome.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import type { Registry } from "../../registry.ts";
 import { readRun, samplesToEvaluate } from "../../stored/read-run.ts";
-import {
-  historyOf,
-  isUnfinished,
-  RUN_FILES,
-  readAccount,
-  readAppRecords,
-  writeVerdict,
-} from "../../stored/run-files.ts";
+import { historyOf, isUnfinished, RUN_FILES, readAccount, readAppRecords } from "../../stored/run-files.ts";
 import { checkHistory, checkTables } from "../evaluate/evaluate.ts";
 import { readRunTables } from "../evaluate/read-tables.ts";
 import { withOutagesRemeasured } from "../evaluate/remeasure-outages.ts";
-import { toWriteError } from "../write-error.ts";
+import type { CheckedRun } from "../layout.ts";
 import { checkKilledRun, isFullyRecorded } from "./killed-run.ts";
 
-/**
- * Checks a run from the files in its folder and writes verdict.json there. A killed run cannot pass. If it left
- * only its history, nothing is written. Rejects with `HistoryError` or a file system error.
- */
-export async function checkWholeRun(folder: string, registry: Registry, onProgress?: OnProgress): Promise<Verdict> {
+/** See `HistoryLayout.check`. */
+export async function checkWholeRun(folder: string, registry: Registry, onProgress?: OnProgress): Promise<CheckedRun> {
   const wasKilled = isUnfinished(folder);
   if (wasKilled && !isFullyRecorded(folder)) return await checkKilledRun(folder, registry, onProgress);
-  if (!existsSync(join(folder, RUN_FILES.samples))) return await checkWithoutSamples(folder, registry, onProgress);
+  if (!existsSync(join(folder, RUN_FILES.samples)))
+    return { verdict: await checkWithoutSamples(folder, registry, onProgress), isPartial: true };
   const stored = readRun(folder);
   const { plan, events } = stored;
   const appRecords = readAppRecords(folder, plan);
@@ -40,13 +31,7 @@ export async function checkWholeRun(folder: string, registry: Registry, onProgre
   const measured = withOutagesRemeasured(remeasured, stored, registry, tables, account);
   const run = { plan, registry, events, appRecords, onProgress, samples, remeasured: measured };
   const doubts = [...(tables.doubts ?? []), ...(wasKilled ? [KILLED] : [])];
-  const verdict = checkTables(run, { ...tables, doubts }, account);
-  try {
-    writeVerdict(folder, verdict);
-  } catch (error) {
-    throw toWriteError(error, folder, verdict);
-  }
-  return verdict;
+  return { verdict: checkTables(run, { ...tables, doubts }, account) };
 }
 
 /**
