@@ -163,6 +163,18 @@ test("a transport that keeps its connections when it is closed is caught", async
   assert.match((await simulate(stop)).failure?.text ?? "no failure", /still has 2 sockets|not the URL/);
 });
 
+test("a member that stops just after a pause does not own the connections that it has yet to accept", async () => {
+  const { failure, coverage } = await simulate(
+    scenario({}, [
+      { atMs: 1_500, durationMs: 1, fault: { kind: "transfer", target: 1 } },
+      { atMs: 2_000, durationMs: 2_000, fault: { kind: "pause", target: 0 } },
+      { atMs: 4_000, durationMs: 500, fault: { kind: "crash", target: 0, how: "stop" } },
+    ]),
+  );
+  assert.equal(failure, null, failure?.text);
+  assert.equal(coverage["transport: shutdowns"], 1);
+});
+
 test("shrinking keeps the transport if the failure needs it", async (t) => {
   t.mock.method(GrpcConnection.prototype, "takeReceived", () => true);
   const shrunk = await shrink(scenario(), simulate, () => {});

@@ -45,8 +45,6 @@ const TURN_US = 20;
 const VISIBLE_MAX_MS = 1_500;
 /** The length of a turn beside other long work, as a share of one between slices. Such work takes many more turns. */
 const BUSY_TURN_SHARE = 0.2;
-/** A power cut is tried on a copy of the disk after one in this many new WAL segments. */
-const SEGMENTS_PER_TRIAL = 8;
 /** A pause costs a process this many heartbeat intervals at most: one late tick, and half the wait for the next. */
 const PAUSE_HEARTBEATS = 1.5;
 /** Mean delay before the supervisor restarts a process that exited. */
@@ -101,9 +99,10 @@ export class Machine implements NetworkPort, Observed {
   #touched = false;
   #hasRun = false;
   #skippedUs = 0;
-  /** The number of new WAL segments, and that number at the last sync. */
-  #segments = 0;
-  #segmentsSynced = 0;
+  /** Whether the WAL has begun a segment since its last sync. */
+  #hasNewSegment = false;
+  /** The occasions on which a power cut was tried on a copy of the disk. One of each is enough. */
+  readonly #tried = new Set<string>();
   /** The machine's --initial-cluster; null for a spare that has not been added. */
   #initialCluster: readonly ClusterMember[] | null = null;
   #isRetired = false;
@@ -123,7 +122,7 @@ export class Machine implements NetworkPort, Observed {
     this.tap = new TransportTap(this, world, parts.observers);
     this.disk.renamed = (name) => {
       if (!name.endsWith(".wal")) return;
-      this.#segments++;
+      this.#hasNewSegment = true;
       world.reach("new WAL segment", number);
     };
   }
@@ -358,13 +357,13 @@ export class Machine implements NetworkPort, Observed {
       initialMembers,
       clock,
       startNumber,
-      storage: this.#storage(opened, () => this.#tryPowerCut(identity, clock)),
+      storage: this.#storage(opened, (occasion) => this.#tryPowerCut(occasion, identity, clock)),
     });
     const options = this.logCompactions.applyTo(hooks.member?.(healthy) ?? healthy);
     process.storage = opened;
     const hadUnsynced = safety.hasUnsynced(this.number);
     safety.restarted(this.number, options.storage);
-    if (hadUnsynced) this.#tryPowerCut(identity, clock);
+    if (hadUnsynced) this.#tryPowerCut("recovery", identity, clock);
     safety.storeRecovered(this.number, opened.buffer, opened.buffer.durableBase?.index ?? 0);
     for (const observer of this.#parts.observers) observer.started?.(this);
     this.#serve(process, options);
@@ -451,7 +450,7 @@ export class Machine implements NetworkPort, Observed {
   }
 
   /** Wraps the member's storage to report its writes, syncs and transitions. */
-  #storage(storage: MemberStorage, tryPowerCut: () => void): MemberStorage {
+  #storage(storage: MemberStorage, tryPowerCut: (occasion: string) => void): MemberStorage {
     const { safety, world, observers } = this.#parts;
     const written = (batch: Batch): void => {
       const replaces = safety.written(this.number, batch);
@@ -462,10 +461,9 @@ export class Machine implements NetworkPort, Observed {
         if (error === null) {
           safety.synced(this.number);
           // These batches also create, rename or remove files. A new segment for a compaction can outlive all others.
-          const isNewSegment = this.#segments > this.#segmentsSynced;
-          this.#segmentsSynced = this.#segments;
-          const isDue = snapshot === "made" || this.#segments % SEGMENTS_PER_TRIAL === 1;
-          if (snapshot === "received" || (isNewSegment && isDue)) tryPowerCut();
+          if (snapshot === "received") tryPowerCut("snapshot");
+          else if (this.#hasNewSegment) tryPowerCut(snapshot === "made" ? "segment for a compaction" : "segment");
+          this.#hasNewSegment = false;
         }
         world.attempt(this.name, () => this.#changes(() => done(error)));
       };
@@ -496,7 +494,9 @@ export class Machine implements NetworkPort, Observed {
     });
   }
 
-  #tryPowerCut(identity: Identity, clock: MemberOptions["clock"]): void {
+  #tryPowerCut(occasion: string, identity: Identity, clock: MemberOptions["clock"]): void {
+    if (this.#tried.has(occasion)) return;
+    this.#tried.add(occasion);
     const { number, name, disk } = this;
     checkPowerCut(this.#parts.world, this.#parts.safety, { number, name, identity, clock, disk: disk.syncedCopy() });
   }
