@@ -1,6 +1,6 @@
-# The failpoints of etcd's robustness tests, one in each phase: 26 panics and 4 sleeps. For Go etcd, add
+# Failpoints of etcd's robustness tests, one in each phase: 27 panics and 4 sleeps. For Go etcd, add
 # --target etcd@3.7.5+failpoints. The points that need a snapshot are spread out, because a Go etcd leader keeps its log
-# for 30 s after it has sent one.
+# for 30 s after it has sent one. A list has one point for a blocking defragmentation, and one for a non-blocking one.
 name: failpoints
 description: A member panics or sleeps at each failpoint in turn; nothing may be lost, and it must come back.
 x-load: &load { open: { ratePerSecond: 100 }, duration: 3s, mix: { put: 4, get-linearizable: 3, delete: 1 } }
@@ -29,6 +29,7 @@ phases:
   - { <<: *load, name: compact-before-commit-batch }
   - { <<: *load, name: compact-after-commit-batch }
   - { <<: *load, name: defrag-before-copy }
+  - { <<: *load, name: defrag-before-catchup }
   - { <<: *load, name: defrag-before-rename }
   - { <<: *load, name: raft-after-wal-release }
   - { <<: *load, name: sleep-raft-before-save }
@@ -59,7 +60,8 @@ faults:
   - { <<: *times, phase: compact-after-set-finished-compact, failpoint: { point: compactAfterSetFinishedCompact } }
   - { <<: *times, phase: compact-before-commit-batch, failpoint: { point: compactBeforeCommitBatch } }
   - { <<: *times, phase: compact-after-commit-batch, failpoint: { point: compactAfterCommitBatch } }
-  - { <<: *times, phase: defrag-before-copy, failpoint: { point: defragBeforeCopy } }
+  - { <<: *times, name: failpoint-copy, phase: defrag-before-copy, failpoint: { point: [defragBeforeCopy, defragNonBlockBeforeCopy] } }
+  - { <<: *times, name: failpoint-catchup, phase: defrag-before-catchup, failpoint: { point: [defragBeforeCopy, defragNonBlockBeforeCatchup] } }
   - { <<: *times, phase: defrag-before-rename, failpoint: { point: defragBeforeRename } }
   - { <<: *times, phase: raft-after-wal-release, failpoint: { point: raftAfterWALRelease } }
   - { <<: *times, phase: sleep-raft-before-save, failpoint: { point: raftBeforeSave, sleep: 1s } }

@@ -1,7 +1,7 @@
 /** etcd-ts's side of gofail's protocol. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { POINT_NAMES } from "../../src/harness/faults/members/failpoints.ts";
+import { COMMON_POINTS } from "../../src/harness/faults/members/failpoints.ts";
 import { FAILPOINT_NAMES } from "../../src/mutants/failpoints.ts";
 import { Gofail } from "../../src/mutants/gofail.ts";
 
@@ -10,8 +10,8 @@ function setUp(): { readonly gofail: Gofail; readonly done: (string | number)[] 
   return { gofail: new Gofail(["a", "b"], { panic: (point) => done.push(point), sleep: (ms) => done.push(ms) }), done };
 }
 
-test("etcd-ts has every point that a plan can name", () => {
-  assert.deepEqual(FAILPOINT_NAMES, POINT_NAMES);
+test("etcd-ts has every point that a plan may name on it", () => {
+  assert.deepEqual(FAILPOINT_NAMES, COMMON_POINTS);
 });
 
 test("a point acts and counts only while it is armed, and no more often than its terms allow", () => {

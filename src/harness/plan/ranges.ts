@@ -131,6 +131,8 @@ interface DrawContext {
   readonly traffic?: ReadonlyMap<string, SeenTraffic> | undefined;
   /** The store must keep up with the plan's load, so no count is near its maximum. Default: false. */
   readonly isLightLoad?: boolean | undefined;
+  /** The capabilities that any of the hunt's builds has. Default: none. */
+  readonly capabilities?: readonly string[];
 }
 
 /** How far the position of a scaled number may be from the plan's scale. */
@@ -217,6 +219,11 @@ export class Draw {
   /** Like `avoids`, for a trigger that finds too much else to be drawn rarely: only if the bug would fail the hunt. */
   excludes(issue: KnownIssue): boolean {
     return this.#context.excluded?.includes(issue) ?? false;
+  }
+
+  /** @internal Whether a member of this plan may run a build with this `ServerCapability`. */
+  mayMeet(capability: string): boolean {
+    return this.#context.capabilities?.includes(capability) ?? false;
   }
 
   /** Undefined if the traffic of this application is unknown. */

@@ -135,6 +135,8 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
     if (hasChange(version ?? "", HTTP_LISTENER_SINCE)) capabilities.push("http-listener");
     if (hasChange(version ?? "", CATCH_UP_ENTRIES_SINCE)) capabilities.push("catch-up-entries");
     if (failpoints) capabilities.push("failpoints");
+    // The version of a checkout or of a given binary does not tell which commits it has.
+    if (failpoints && (source.kind !== "version" || minor >= 8)) capabilities.push("defrag-gate");
     if (instrumented) capabilities.push("clock", "lock-sites", "wal-segments");
     return {
       dataFormat: GO_ETCD_FORMAT,

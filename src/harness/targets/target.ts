@@ -127,6 +127,8 @@ export type ServerCapability =
   | "catch-up-entries"
   /** The server has etcd's failpoints, and serves gofail's endpoint at GOFAIL_HTTP (cluster/failpoints.ts). */
   | "failpoints"
+  /** @internal With "failpoints": it may have the feature gate NonBlockingDefrag, as its metrics then show. */
+  | "defrag-gate"
   /** The server takes its clocks from the file in FAULTLINE_CONTROL (base/control-file.ts). */
   | "clock"
   /** The server sleeps or dies at its lock sites and file sites, as that file says. */

@@ -70,6 +70,15 @@ test("a failpoint that cannot fire is refused before anything is built", () => {
     () => prepare(withPoints, undefined, "{ upgrade: { to: etcd@3.7.3 }, phase: p }"),
     /must have failpoints/,
   );
+  const nonBlocking = "point: defragNonBlockBeforeCopy";
+  for (const target of [withPoints, "target: ts"]) {
+    assert.throws(() => prepare(target, nonBlocking), /needs non-blocking defragmentation, which this build lacks/);
+    prepare(target, "point: [defragNonBlockBeforeCopy, defragBeforeCopy]");
+  }
+  for (const build of ["etcd@3.8.0", "etcd@git:etcd", "etcd=bin/etcd"])
+    prepare(`target: "${build}+failpoints"`, nonBlocking);
+  assert.throws(() => prepare(withPoints, "point: [afterCommit, defragBeforeCopy]"), /provoked in different ways/);
+  assert.throws(() => prepare(withPoints, "point: []"), /point/);
   assert.throws(() => prepare("runtime: docker"), /127\.0\.0\.1 only/);
   assert.throws(() => prepare("members: 2", "point: raftAfterSaveSnap"), /needs at least 3 members/);
   assert.throws(() => prepare("members: 3", "point: raftAfterSaveSnap, member: leader"), /only a follower reaches/);

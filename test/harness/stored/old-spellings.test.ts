@@ -65,6 +65,7 @@ test("a file of thresholds is read in the standard spelling", async (t) => {
  * starts new series, and an unfinished run of such a suite starts again.
  */
 const CHANGED: Readonly<Record<string, string>> = {
+  failpoints: "it has the points of a non-blocking defragmentation",
   nightly: "its limit on the outage fell from 15 s to 10 s, and `locks` no longer tracks its CPU time",
   "pull-request": "its leases have keys, and `short soak` kills the deposed leader",
   release: "its plans have more checks",

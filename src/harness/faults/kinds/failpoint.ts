@@ -7,20 +7,25 @@ import { lastingMemberNames } from "../../cluster/cluster.ts";
 import { NEWEST_ETCD } from "../../model/newest-etcd.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
+import type { Draw } from "../../plan/ranges.ts";
 import { FLOOR_TEXT } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
 import { chooseMember, memberText, oneMember, unknownMember } from "../members/choose.ts";
 import { keepDown, waitUntilStarted } from "../members/down.ts";
+import { choosePoint, mayHaveDefragGate, whyUnreachable } from "../members/failpoint-reach.ts";
 import { TRIGGERS, type Trigger, type TriggerContext } from "../members/failpoint-triggers.ts";
-import { FAILPOINTS, POINT_NAMES, type PointName } from "../members/failpoints.ts";
+import { COMMON_POINTS, FAILPOINTS, NON_BLOCKING_POINTS, POINT_NAMES, type PointName } from "../members/failpoints.ts";
 import { Operator } from "../members/operator.ts";
 import { mergeFlags } from "../members/requirements.ts";
 
 const SLEEP_MAX_MS = 10_000;
 const POLL_INTERVAL_MS = 20;
 
+/** A point, or alternatives that have the same trigger and role. */
+type Points = PointName | readonly PointName[];
+
 interface Settings {
-  readonly point: PointName;
+  readonly point: Points;
   readonly member?: MemberChoice | undefined;
   readonly sleep?: number | undefined;
   readonly timeout?: number | undefined;
@@ -28,9 +33,19 @@ interface Settings {
 
 type Context = Omit<TriggerContext, "attempt">;
 
+const pointName = z.enum(POINT_NAMES);
+
 const settings: z.ZodType<Settings> = z
   .strictObject({
-    point: z.enum(POINT_NAMES).describe("The [failpoint](#failpoints), by its name in Go etcd."),
+    point: z
+      .union([pointName, z.array(pointName).min(1).max(POINT_NAMES.length)])
+      .describe(
+        "The [failpoint](#failpoints), by its name in Go etcd. Of a list, the seed chooses one that the member reaches.",
+      )
+      // A nemesis draws from these, so each must be reachable in every build.
+      .meta({
+        examples: COMMON_POINTS.map((point) => (needsGateOff(point) ? [point, ...NON_BLOCKING_POINTS] : point)),
+      }),
     member: oneMember
       .describe("The affected member, by role or name. Default: the role that reaches the point, or a random member.")
       .meta({ examples: ["leader", "follower"] })
@@ -43,8 +58,15 @@ const settings: z.ZodType<Settings> = z
       .describe("Stop triggering the point after this long. Default: none, so a snapshot's points can take minutes.")
       .optional(),
   })
-  .superRefine(({ point, member }, context) => {
-    const { role } = FAILPOINTS[point];
+  .superRefine(({ point: points, member }, context) => {
+    const point = listOf(points)[0];
+    if (point === undefined) return;
+    const { trigger, role } = FAILPOINTS[point];
+    const other = listOf(points).find((one) => FAILPOINTS[one].trigger !== trigger || FAILPOINTS[one].role !== role);
+    if (other !== undefined) {
+      const message = `${point} and ${other} are provoked in different ways, so each needs a fault of its own`;
+      context.addIssue({ code: "custom", path: ["point"], message });
+    }
     if (role !== undefined && member === (role === "leader" ? "follower" : "leader"))
       context.addIssue({ code: "custom", path: ["member"], message: `only a ${role} reaches ${point}` });
   });
@@ -63,30 +85,34 @@ export const FAILPOINT: BuiltInFault<Settings> = {
     durationMs: [1000, 3000],
     repeats: 2,
     settings: (draw) => ({
-      point: draw.pick(POINT_NAMES),
+      point: drawPoint(draw),
       ...draw.sometimes({ sleep: draw.duration(5, 2000) }, 0.3),
       timeout: "10s",
     }),
     // Two roles may resolve to one member. Go etcd sends no second snapshot within the timeout, whatever the point.
-    claim: ({ point }) => `failpoint ${FAILPOINTS[point].trigger === "snapshot" ? "snapshot" : point}`,
+    claim: ({ point }) => `failpoint ${factsOf(point).trigger === "snapshot" ? "snapshot" : listOf(point)[0]}`,
   },
-  compacts: ({ point }) => triggerOf(point as PointName).compacts === true,
+  compacts: ({ point }) => triggerOf(point as Points).compacts === true,
   usesFailpoints: () => true,
-  minMembers: ({ point, member = FAILPOINTS[point].role }) =>
+  minMembers: ({ point, member = factsOf(point).role }) =>
     triggerOf(point).minMembers ?? (member === "follower" ? 2 : 1),
   memberFlags: ({ point }) =>
     mergeFlags((point === undefined ? POINT_NAMES : [point]).map((each) => triggerOf(each).flags ?? {})),
   validate: ({ member = null }, plan) => unknownMember(member, plan, "member"),
-  refuse: (_, { initial, others }) =>
-    [initial, ...others.values()].every(({ capabilities }) => capabilities.includes("failpoints"))
-      ? null
-      : `every build in the run must have failpoints, such as ts or etcd@${NEWEST_ETCD}+failpoints`,
-  async inject({ point, member: wanted = FAILPOINTS[point].role, sleep: sleepMs = null, timeout }, faultContext) {
+  refuse({ point }, builds) {
+    if (![builds.initial, ...builds.others.values()].every(({ capabilities }) => capabilities.includes("failpoints")))
+      return `every build in the run must have failpoints, such as ts or etcd@${NEWEST_ETCD}+failpoints`;
+    if (mayHaveDefragGate(builds)) return null;
+    const reasons = listOf(point).map((one) => whyUnreachable(one, "no-gate"));
+    return reasons.includes(null) ? null : (reasons[0] ?? null);
+  },
+  async inject({ point: points, member: wanted = factsOf(points).role, sleep: sleepMs = null, timeout }, faultContext) {
     const { cluster, prng, undo } = faultContext;
     if (cluster.failpoints === undefined) throw new Error("the cluster was launched without failpoints");
     const initial = lastingMemberNames(cluster);
     const choice = wanted ?? (prng.pick(initial) as MemberChoice);
     const member = await chooseMember(choice, faultContext, initial);
+    const point = await choosePoint(listOf(points), member, faultContext);
     const failpoint = cluster.failpoints.claim(member, { point, sleepMs });
     undo(async () => failpoint.release());
     const untilMs = performance.now() + (timeout ?? Infinity);
@@ -102,8 +128,26 @@ export const FAILPOINT: BuiltInFault<Settings> = {
   },
 };
 
-function triggerOf(point: PointName): Trigger {
-  return TRIGGERS[FAILPOINTS[point].trigger];
+function listOf(points: Points): readonly PointName[] {
+  return typeof points === "string" ? [points] : points;
+}
+
+function factsOf(points: Points): Pick<(typeof FAILPOINTS)[PointName], "trigger" | "role"> {
+  return FAILPOINTS[listOf(points)[0] as PointName];
+}
+
+function triggerOf(points: Points): Trigger {
+  return TRIGGERS[factsOf(points).trigger];
+}
+
+function needsGateOff(point: PointName): boolean {
+  return FAILPOINTS[point].defragGate === "off";
+}
+
+/** Only a running member tells how it defragments, so a plan gets one point for each way, and always arms the same. */
+function drawPoint(draw: Draw): Points {
+  const point = draw.pick(COMMON_POINTS);
+  return needsGateOff(point) && draw.mayMeet("defrag-gate") ? [point, draw.pick(NON_BLOCKING_POINTS)] : point;
 }
 
 /** Resolves when the member has panicked, and keeps it down until the fault is undone. Rejects if it did not panic. */

@@ -35,7 +35,8 @@ export function statesOf({ faults }: Pick<Plan, "faults">, events: readonly RunE
 }
 
 function labelOf({ kind, point, sleep }: Fault): string {
-  return kind === FAILPOINT.name ? `${kind} ${point} (${sleep === undefined ? "panic" : "sleep"})` : kind;
+  if (kind !== FAILPOINT.name) return kind;
+  return `${kind} ${[point].flat().join(" or ")} (${sleep === undefined ? "panic" : "sleep"})`;
 }
 
 function roleOf(members: readonly string[], leader: string | null): string {

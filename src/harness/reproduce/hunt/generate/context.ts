@@ -40,9 +40,10 @@ export function drawFactory(
   scale: number,
   isLightLoad = false,
 ): (plan: Plan, members?: number) => Draw {
-  const { avoided: excluded, traffic } = space;
+  const { avoided: excluded, traffic, builds, other } = space;
+  const capabilities = [...builds.initial.capabilities, ...(other?.build.capabilities ?? [])];
   return (plan, members = plan.members) =>
-    new Draw(prng, { plan, members, scale, avoided, excluded, traffic, isLightLoad });
+    new Draw(prng, { plan, members, scale, avoided, excluded, traffic, isLightLoad, capabilities });
 }
 
 /** Validates a generated plan with the parser of users' plans. Throws `PlanError`. */
