@@ -133,7 +133,7 @@ bugs: [
     etcd-11456, etcd-12292, etcd-13144, etcd-13172, etcd-13435, etcd-13676, etcd-13766, etcd-14322, etcd-14370,
     etcd-14571, etcd-14685, etcd-15220, etcd-15271, etcd-15619, etcd-17529, etcd-17780, etcd-18089,
     etcd-18667, etcd-18810, etcd-19179, etcd-19710, etcd-20051, etcd-20221, etcd-20271, etcd-20387, etcd-20418,
-    etcd-20426, etcd-20693, etcd-20716, etcd-20874, etcd-21736, etcd-21873, etcd-21966, etcd-22376,
+    etcd-20426, etcd-20693, etcd-20716, etcd-20874, etcd-21736, etcd-21873, etcd-21966, etcd-22264, etcd-22376,
     etcd-22376-members, etcd-auth-snapshot, etcd-empty-hash, etcd-late-commit, etcd-lost-snapshot, etcd-permissions,
     etcd-refused-url
   ]

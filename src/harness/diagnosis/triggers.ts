@@ -1,6 +1,7 @@
 /**
  * How a run shows that the trigger of a known bug occurred. Many bugs share a symptom, so a bug is never named without
- * this evidence. Two have no entry: 13766 needs only a kill, and 19710 is a bug of the proxy.
+ * this evidence. A bug that lists no symptom has no entry. Nor have 13766, which needs only a kill, and 19710, which is
+ * a bug of the proxy.
  */
 
 import { adminFailureText } from "../model/admin.ts";

@@ -46,7 +46,7 @@ interface Bug {
    * it from their first prerelease.
    */
   readonly fixedIn: readonly string[];
-  /** Empty, like `plans`, if only a conformance row can provoke the bug. */
+  /** Empty if its plan only misses a threshold and, like `plans`, if only a conformance row can provoke the bug. */
   readonly symptoms: readonly ListedSymptom[];
   /** What can follow from one of `symptoms` in the same run, but is no sign of the bug on its own. */
   readonly consequences?: readonly ListedSymptom[];
@@ -414,6 +414,13 @@ export const BUGS: readonly Bug[] = [
     symptoms: [{ crash: "failed to find local ID" }],
     plans: ["etcd-21966"],
     trigger: "removed-member-panics",
+  },
+  {
+    id: "22264",
+    summary: "A watcher that is far behind stalls the writes until it has caught up.",
+    fixedIn: [],
+    symptoms: [],
+    plans: ["etcd-22264"],
   },
   {
     id: "22376",

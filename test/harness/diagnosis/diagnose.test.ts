@@ -347,7 +347,7 @@ const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly
   ],
 };
 
-for (const { id } of BUGS.filter((bug) => bug.plans.length > 0 && !["13766", "19710"].includes(bug.id)))
+for (const { id } of BUGS.filter((bug) => bug.symptoms.length > 0 && !["13766", "19710"].includes(bug.id)))
   test(`etcd ${id} is named with its trigger, but not without it or on another store`, () => {
     const [version, symptoms, trigger] = CASES[id];
     assert.deepEqual(causesOf([...symptoms, ...trigger], version), [`etcd ${id}`]);
