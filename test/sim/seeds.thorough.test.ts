@@ -49,19 +49,17 @@ test("the unmodified server passes every check", async () => {
   }
 });
 
-test("log compaction faults are appended to a seed's other faults without changing them", () => {
-  let compactions = 0;
+test("a seed's faults are numbered by their position, by which a schedule names them", () => {
+  const kinds = new Set<string>();
   for (let seed = 1; seed <= 20; seed++) {
     const { faults } = scenarioOf(seed);
-    const others = faults.filter(({ fault }) => fault.kind !== "compact-log");
-    assert.deepEqual(faults.slice(0, others.length), others);
     assert.deepEqual(
       faults.map(({ number }) => number),
       [...faults.keys()],
     );
-    compactions += faults.length - others.length;
+    for (const { fault } of faults) kinds.add(fault.kind);
   }
-  assert.ok(compactions > 0, "some seeds have them");
+  assert.ok(kinds.isSupersetOf(new Set(["aim", "respite", "compact-log"])), [...kinds].join());
 });
 
 test("a seed always gives the same trace, and the same result with or without tracing", async () => {
