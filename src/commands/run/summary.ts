@@ -32,6 +32,9 @@ import { droppedFacts, electionFacts, failoverFacts, named, restoreFacts } from 
 
 const THRESHOLDS_MAX = 3;
 const FAULT_NAMES_MAX = 2;
+/** The label, the rate and the median. */
+const CONDENSED_CELLS = 3;
+
 /** None after a violation or a crash, because the speed of a broken store would only distract. */
 export function summarySections(samples: Samples, verdict: Verdict): readonly ResultSection[] {
   if (isBroken(verdict)) return [];
@@ -91,17 +94,13 @@ function latencyBlocks(samples: Samples, verdict: Verdict): readonly TextBlock[]
 
 /**
  * The parts of one period, each with its members below the period's name, because the two would not fit 80 columns side
- * by side. The sentences under the verdict say what some members did not serve. If that leaves them a single row, it
- * follows those of the others.
+ * by side. A part with a single row of values follows the others.
  */
 function periodRows(name: string, parts: readonly Period[]): Period["rows"] {
-  const valuesOf = ({ rows }: Period): Period["rows"] => rows.filter(([, first]) => !isState(first));
+  const condensed = parts.map((part) => (part === parts.at(-1) ? part : condense(part)));
   const isBrief = (part: Period): boolean =>
-    part !== parts.at(-1) && part.isDescribed === true && valuesOf(part).length === 1;
-  const shown = [
-    ...parts.filter((part) => !isBrief(part)),
-    ...parts.filter(isBrief).map((part) => ({ ...part, rows: valuesOf(part) })),
-  ];
+    part !== parts.at(-1) && part.rows.length === 1 && !isState(part.rows[0]?.[1]);
+  const shown = [...condensed.filter((part) => !isBrief(part)), ...condensed.filter(isBrief)];
   // The names of faults can be of any length, so they get a line of their own.
   const hasHeading = name !== DURING_FAULTS && parts.some(({ group }) => group !== undefined);
   const rows = shown.flatMap(({ who, rows: own }, i) => {
@@ -112,6 +111,17 @@ function periodRows(name: string, parts: readonly Period[]): Period["rows"] {
     return padded.map((row, line) => [labels[line] ?? "", ...row]);
   });
   return hasHeading ? [[{ text: name, spansRow: true }], ...rows] : rows;
+}
+
+/** Members that went on serving one thing, without errors, and stopped all else get one row that says so. */
+function condense(part: Period): Period {
+  const { group, rows } = part;
+  const [row, other] = rows.filter(([, first]) => !isState(first));
+  const hasStoppedAllElse = group?.members.every(({ services }) => services.length === group.stopped.length + 1);
+  if (row === undefined || other !== undefined || rows.length === 1 || !hasStoppedAllElse || row.some(hasErrors))
+    return part;
+  const note = { text: "all else unavailable", spansRow: true } as const;
+  return { ...part, rows: [[...row.slice(0, CONDENSED_CELLS), note, ...row.slice(CONDENSED_CELLS + 1).map(() => "")]] };
 }
 
 function capacityFacts(samples: Samples): readonly Fact[] {

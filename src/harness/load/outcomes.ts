@@ -53,12 +53,13 @@ export function isUnimplementedCall(error: unknown): boolean {
   return error instanceof GrpcError && error.code === StatusCode.UNIMPLEMENTED;
 }
 
-/** Formats an error for the history: the status code's name, then the message. */
+/** Formats an error for the history: the status code's name, then the message unless it is the same. */
 export function reasonOf(error: GrpcError): string {
   if (error instanceof CancelledInFlight) return CANCELLED_REASON;
   // The checks look for etcd's message at the end.
   const message = error instanceof RewordedError ? `${error.ownMessage}, taken for ${error.message}` : error.message;
-  return `${CODE_NAMES.get(error.code) ?? `code ${error.code}`}: ${message}`;
+  const code = CODE_NAMES.get(error.code) ?? `code ${error.code}`;
+  return message === code ? code : `${code}: ${message}`;
 }
 
 const CODE_NAMES: ReadonlyMap<number, string> = new Map(

@@ -76,13 +76,21 @@ export class DivisionTallies {
     // A workload or a fault may send a request in an idle step, but the gaps between such requests are no outages.
     const showsOutages = isOpenLoop && !isInIdleStep(intendedNs, interval);
     const isStalled = this.#stalled.touches(intendedNs, endNs);
+    const first = this.#division.intervalOf(intendedNs, intendedNs, request.phase);
+    const wait = { startNs: fromNs, endNs };
     for (const tallies of this.#talliesOf(member)) {
-      tallies.at(this.#division, index).add(request, isStalled);
+      const period = tallies.at(this.#division, index);
+      period.add(request, isStalled);
+      period.of(name).overdue.add(interval, wait, outcome === "ok");
+      for (let i = first; i < index; i++)
+        tallies
+          .ofGroup(this.#division, i)
+          .of(name)
+          .overdue.passOn(this.#division.intervals[i] as Interval, wait);
       if (!showsOutages) continue;
       tallies.acknowledged.add(name, phase, outcome === "ok", endNs);
       tallies.acknowledged.addFlight(name, member, outcome === "ok", fromNs, endNs);
     }
-    const first = this.#division.intervalOf(intendedNs, intendedNs, request.phase);
     // An error counts against the hit side even before the fault is fully in place.
     const servedNs = outcome === "ok" ? endNs : Infinity;
     const sideIndex = this.#sideIndexOf(member, first, index);
@@ -164,6 +172,9 @@ export class DivisionTallies {
       if (reason === LOAD_ENDED_REASON) tally?.addUnfinished(latencyNs);
       else tally?.add(outcome.kind, reason, latencyNs, isStalled);
     }
+    if (reason !== LOAD_ENDED_REASON)
+      for (const period of this.#timingTallies(member, index))
+        period.ofWorkload(subject).overdue.add(this.#division.intervals[index] as Interval, { startNs, endNs }, isOk);
     return true;
   }
 

@@ -18,6 +18,8 @@ export function provingTimeOf({ startNs, endNs }: Span): Span {
 export class FaultService {
   #served = 0;
   #held = 0;
+  /** Short waits that outlasted the fault, so that they do not tell whether it would have held them. */
+  #cutShort = 0;
 
   /** Notes a response that arrived in the interval. */
   addArrival({ inPlace }: Interval, atNs: number): void {
@@ -28,11 +30,13 @@ export class FaultService {
   addWait({ inPlace }: Interval, startNs: number, endNs: number, count = 1): void {
     if (inPlace === undefined || inPlace.endNs - inPlace.startNs < HELD_MIN_NS) return;
     if (endNs >= provingTimeOf(inPlace).endNs && endNs - startNs >= HELD_MIN_NS) this.#held += count;
+    else if (endNs >= inPlace.endNs) this.#cutShort += count;
   }
 
   merge(other: FaultService): void {
     this.#served += other.#served;
     this.#held += other.#held;
+    this.#cutShort += other.#cutShort;
   }
 
   get hasServed(): boolean {
@@ -41,6 +45,6 @@ export class FaultService {
 
   /** Most attempts must have failed or waited for the heal, since a light load may fall only in the margins. */
   isUnavailable(successes: number, errors = 0): boolean {
-    return this.#served === 0 && this.#held + errors > (successes + errors) / 2;
+    return this.#served === 0 && this.#held + errors > Math.max(0, successes - this.#cutShort + errors) / 2;
   }
 }

@@ -31,6 +31,7 @@ import { growthOf } from "./growth.ts";
 import { isIndicativeOnly, withIndicative } from "./indicative.ts";
 import { conditionOf, type Interval, isWithin, lengthOf, type Span, type TimedPhase } from "./intervals.ts";
 import { wasSaturated } from "./limits.ts";
+import { memberChangesOf } from "./member-changes.ts";
 import { type Acknowledgements, requestOutagesOf } from "./outages.ts";
 import { summaryOf } from "./percentiles.ts";
 import { type Division, Periods } from "./periods.ts";
@@ -233,6 +234,11 @@ class Summarizer {
   /** One summary per interval name, in order of first occurrence. */
   #summaries(timeline: Timeline): readonly NamedIntervalSummary[] {
     const failoverNs = longestFailoverNs(this.#facts.electionTimeoutNs ?? 0);
+    const changesIn = memberChangesOf(
+      this.#tallies.settings.members ?? [],
+      this.#facts.events,
+      this.#periods.intervals,
+    );
     return [...Map.groupBy(this.#periods.intervals, ({ name }) => name)].map(([name, spans]) => {
       const [{ phase, faults, isRelist, startNs }] = spans as [Interval];
       const disabled = this.#disabled.in(spans);
@@ -247,6 +253,7 @@ class Summarizer {
         ...(this.#tallies.settings.plannedIntervals?.includes(name) === false && { isUnplanned: true }),
         ...(disabled.length > 0 && { disabled }),
         ...whileAbleIn(spans, { timeline, disabled: this.#disabled, failoverNs }),
+        ...(faults.length > 0 && changesIn(spans)),
         ...this.#summarize(spans, { byPlace: true, ...(faults.length > 0 && { name }) }),
       };
     });
@@ -280,8 +287,11 @@ class Summarizer {
       ...this.#summarize(intervals),
       writeOutage: outageIn(this.#periods.open),
       faultOutages: [...new Set(intervals.flatMap(({ faults }) => faults))].flatMap((fault) => {
-        const outage = outageIn(intervals.filter(({ faults }) => faults.includes(fault)));
-        return outage === null ? [] : [{ fault, ...outage }];
+        const own = intervals.filter(({ faults }) => faults.includes(fault));
+        const outage = outageIn(own);
+        if (outage === null) return [];
+        const met = own.find(({ endNs }) => endNs > outage.startNs) ?? outage;
+        return [{ fault, ...outage, metNs: Math.max(outage.startNs, met.startNs) }];
       }),
     };
   }

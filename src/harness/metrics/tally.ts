@@ -21,6 +21,7 @@ import { FaultService } from "./fault-service.ts";
 import { type Interval, lengthOf } from "./intervals.ts";
 import { Latencies } from "./latencies.ts";
 import { latencyStartNs } from "./latency-start.ts";
+import { OverdueRequests } from "./overdue.ts";
 import { percentilesOf } from "./percentiles.ts";
 import type { Throttling } from "./throttling.ts";
 
@@ -70,6 +71,7 @@ export class Tally {
   /** The successes at a member that was rejoining the others. Their rate would otherwise lack its share of the load. */
   rejoining = 0;
   readonly service: FaultService = new FaultService();
+  readonly overdue: OverdueRequests = new OverdueRequests();
   #unfinishedNs = 0;
   readonly #latencies = new Latencies();
 
@@ -118,6 +120,7 @@ export class Tally {
     this.completedThrottled += other.completedThrottled;
     this.rejoining += other.rejoining;
     this.service.merge(other.service);
+    this.overdue.merge(other.overdue);
     this.addUnfinished(other.#unfinishedNs);
     this.#latencies.merge(other.#latencies);
   }
@@ -143,6 +146,7 @@ export class Tally {
           ...(!isUnavailable && !this.service.hasServed && { isUnproven: true }),
         },
       }),
+      ...this.overdue.summary(),
       latency: this.#latencies.summary(percentiles),
       ...(timeouts === 0 ? {} : { withTimeoutsNs: percentilesOf(latency, percentiles, timeouts) }),
     };

@@ -5,7 +5,8 @@ import { getOrAdd } from "../../base/get-or-add.ts";
 import { nearest } from "../../base/nearest.ts";
 import { sum } from "../../base/sum.ts";
 import { cpuLimitOf, reachedCpuLimit } from "../model/cores.ts";
-import { formatCount } from "../model/format.ts";
+import { formatCount, plural } from "../model/format.ts";
+import { LONG_WAIT_MAX_NS } from "../model/long-wait.ts";
 import {
   HEALTHY,
   isSlopeUnit,
@@ -317,7 +318,25 @@ export function evaluateRunThresholds(
     const reason = plain.value === null ? scope && whyNoValue?.(scope) : undefined;
     return reason === undefined ? plain : { ...plain, reason };
   });
-  return results.map((result) => withCoverage(withDoubt(result, scopes), samples));
+  return results.map((result) => withCoverage(withOverdue(withDoubt(result, scopes), scopes, samples), samples));
+}
+
+/** Says if the result owes something to the rule that a request in flight belongs to the fault that begins. */
+function withOverdue(result: ThresholdResult, scopes: readonly Scope[], { stretches = [] }: Samples): ThresholdResult {
+  const { figure, verdict, comparison } = result;
+  const { where, population: { overdue } = {} } = scopeOf(figure, scopes) ?? {};
+  const isPlain = result.reason === undefined && comparison.startsWith("<");
+  if (overdue === undefined || !isPlain || !stretches.some(({ name }) => name === where)) return result;
+  const { isErrorRate, isLatency } = measureOf(figure) ?? {};
+  const { inheritedErrors, passedOn, longestWaitNs } = overdue;
+  if (verdict === "missed" && isErrorRate && inheritedErrors > 0)
+    return { ...result, reason: `that includes ${plural(inheritedErrors, "failed request")} sent before ${where}` };
+  const isTelling = isLatency ? !meetsThreshold(result, longestWaitNs) : isErrorRate;
+  if (verdict !== "met" || !isTelling || passedOn === 0 || longestWaitNs < LONG_WAIT_MAX_NS) return result;
+  return {
+    ...result,
+    reason: `that leaves out ${plural(passedOn, "request")} still waiting when the next fault began`,
+  };
 }
 
 /** A run's scopes and metrics, with each of its `places` named as a threshold names it. */

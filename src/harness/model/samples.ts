@@ -68,6 +68,18 @@ export interface RequestSummary {
     /** Set if the requests show neither that nor any service, because all were near the faults' ends. */
     readonly isUnproven?: true;
   };
+  /**
+   * Present if a request had waited 100 ms when a fault began, which moves it to that fault. Not on a side, and not up
+   * to 0.10.0.
+   */
+  readonly overdue?: {
+    /** How many of `failed` and `unknown` came from an earlier interval in that way. */
+    readonly inheritedErrors: number;
+    /** How many requests went to a later interval. No other field counts those. */
+    readonly passedOn: number;
+    /** The longest that one of those, or a success, waited within the interval. */
+    readonly longestWaitNs: number;
+  };
   readonly latency: LatencySummary;
   /**
    * What thresholds use when there were timeouts: the percentiles with every timeout ranked above every success. A
@@ -277,6 +289,11 @@ export interface NamedIntervalSummary extends IntervalSummary {
   readonly disabled?: readonly string[];
   /** The requests to those members in the rest of the time, apart from a failover. Absent if none, and up to 0.9.0. */
   readonly whileAble?: readonly (RequestCounts & { readonly member: string; readonly durationNs: number })[];
+  /** The members that joined or left for good during the faults. Absent if none, and up to 0.10.0, like `rejoining`. */
+  readonly added?: readonly string[];
+  readonly removed?: readonly string[];
+  /** The members that other faults had hit until just before. `after` joins the names of those by "+". */
+  readonly rejoining?: readonly { readonly member: string; readonly after: string }[];
 }
 
 /** The results of one closed-loop phase, which measures maximum throughput. */
@@ -400,8 +417,8 @@ export interface Overview extends IntervalSummary {
   readonly phases: readonly string[];
   /** The longest outage of all writes, whether or not there were faults. Null if there was none. */
   readonly writeOutage: Outage | null;
-  /** The longest of those times that overlaps each fault. */
-  readonly faultOutages: readonly (Outage & { readonly fault: string })[];
+  /** The longest of those times that overlaps each fault, and when it met that fault, which is absent up to 0.10.0. */
+  readonly faultOutages: readonly (Outage & { readonly fault: string; readonly metNs?: number })[];
   /** The same intervals by condition. Absent without faults, and in runs of earlier versions. */
   readonly conditions?: Readonly<Partial<Record<Condition, IntervalSummary>>>;
 }

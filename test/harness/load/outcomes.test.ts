@@ -69,3 +69,7 @@ test("after a write has succeeded on another thread, a refusal for lack of space
   assert.equal(other.refused(1, 5, 6), false);
   assert.deepEqual([one.refused(0, 7, 8), one.refused(0, 9, 10)], [false, true]);
 });
+
+test("a message that only repeats its code is said once", () => {
+  assert.equal(reasonOf(new GrpcError(StatusCode.DEADLINE_EXCEEDED, "deadline exceeded")), "deadline exceeded");
+});

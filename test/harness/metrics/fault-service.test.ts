@@ -26,6 +26,13 @@ test("prompt responses at the edges of a fault prove neither service nor an outa
   assert.equal(isUnavailable(2000, [10, 1990], 2, 50), true);
 });
 
+test("requests that were sent just before the heal do not outvote those that had to wait for it", () => {
+  const fault = { inPlace: { startNs: 0, endNs: 350e6 } };
+  const service = new FaultService();
+  for (const startMs of [130, 170, 270, 300, 310]) service.addWait(fault, startMs * 1e6, 352e6);
+  assert.equal(service.isUnavailable(5), true);
+});
+
 test("neither a lack of requests nor a fault that is briefer than a request is an outage", () => {
   assert.equal(isUnavailable(2000, [], 0), false);
   assert.equal(isUnavailable(5, [1, 2], 20), false);

@@ -388,7 +388,7 @@ test("the terminal shows who kept serving, how fast and how stale", () => {
     / +/g,
     " ",
   );
-  assert.match(text, /^ hit: n2 serializable get 20 2.00 ms .* 0 %$/m);
+  assert.match(text, /^ hit: n2 serializable get 20 2.00 ms all else unavailable$/m);
   assert.match(text, /^during faults linearizable get 40 .* 0 %\n the others .*\n put .*\n watch delivery 5.00 ms/m);
   assert.match(
     text.replaceAll("\n", ""),

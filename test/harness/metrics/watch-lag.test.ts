@@ -117,7 +117,7 @@ test("both charts peak at the delivery, and those of an earlier release at the p
   const timeline = timelineOf([opened(0, 2), put(5, 2), event(20, 2)]);
   const earlier = JSON.parse(JSON.stringify(timeline, (key, value) => (key === "behindNs" ? undefined : value)));
   const peaksOf = (charted) =>
-    [watchPlots(charted).lag, deliveryPlots(charted, [{ membersIn: () => ["n1"] }])[1]].map(({ series }) => {
+    [watchPlots(charted).lag, deliveryPlots(charted, [{ members: ["n1"] }])[1]].map(({ series }) => {
       const [[atNs]] = series[0].points.toSorted((a, b) => b[1] - a[1]);
       return Math.ceil(atNs / S);
     });

@@ -99,16 +99,13 @@ test("the end of a cut link that goes on serving shares its line with the member
   assert.deepEqual(servingIn(panels, 3, 7), { n2: false, "n1 and n3": true });
 });
 
-test("if the faults stop different members, each is on the worse line until it has rejoined", async () => {
+test("members that the faults stop at different times each have their own line", async () => {
   const panels = await panelsUnder(
-    { name: "first", members: ["n2"], down: ["n2"], from: 1, to: 3 },
-    { name: "second", members: ["n3"], down: ["n3"], from: 7, to: 9 },
+    { name: "first", members: ["n2"], down: ["n2"], from: 1, to: 9 },
+    { name: "second", members: ["n3"], withoutClients: ["n3"], from: 3, to: 6 },
   );
-  const lines = (worse: boolean | null) => ({ "whichever members served worse": worse, "the others": true });
-  assert.deepEqual(servingIn(panels, 1.3, 2.7), lines(false));
-  assert.deepEqual(servingIn(panels, 3.3, 4.7), lines(true));
-  assert.deepEqual(servingIn(panels, 5.4, 6.7), lines(null));
-  assert.deepEqual(servingIn(panels, 7.3, 8.7), lines(false));
+  assert.deepEqual(servingIn(panels, 3.3, 5.7), { n2: false, n3: false, n1: true });
+  assert.deepEqual(servingIn(panels, 6.3, 7.7), { n2: false, n3: true, n1: true });
 });
 
 test("a fault on all members does not hide the member that a fault within it has stopped", async () => {
@@ -121,7 +118,7 @@ test("a fault on all members does not hide the member that a fault within it has
 
 test("a panel's line goes on into the next phase, unless the load paused", () => {
   const buckets = [0, 1.03, 5].map((at) => ({ startNs: at * S, endNs: (at + 1) * S, watch: { n1: { ok: 7 } } }));
-  const group = { label: "all", colour: "", membersIn: () => ["n1"] };
+  const group = { label: "all", colour: "", members: ["n1"] };
   const [rate] = deliveryPlots({ buckets } as unknown as Timeline, [group]);
   assert.deepEqual(
     rate?.series[0]?.points.map(([, value]) => value),
@@ -145,7 +142,7 @@ test("a rate per member counts a member only from its promotion until the load l
     const watch = { n1: { ok: at < 3 ? ok : 0 }, n2: { ok: at < 3 ? 0 : ok } };
     return { startNs: at * S, endNs: (at + 1) * S, watch };
   });
-  const group = { label: "all", colour: "", membersIn: () => ["n1", "n2"] };
+  const group = { label: "all", colour: "", members: ["n1", "n2"] };
   const [rate] = deliveryPlots({ buckets } as unknown as Timeline, [group], spans);
   assert.deepEqual(
     rate?.series[0]?.points.map(([, value]) => value),
@@ -189,7 +186,7 @@ test("a pass without faults begins with throughput and latency, below any warnin
 
 test("a violation begins with its counterexample, and goes on with what a pass would show", async () => {
   const page = await pageOf(VIOLATED);
-  assert.match(headerOf(page), /<figure class="proof">.*Next:.* shrink .*Writes paused .* 1\.21 s.*Error rate/s);
+  assert.match(headerOf(page), /<figure class="proof">.*Next:.* shrink .*Writes paused .* 1\.21\ss.*Error rate/s);
   assert.doesNotMatch(headerOf(page), /(class="measured"|class="tile).*<figure class="proof">|Acceptable/s);
   assert.equal(page.match(/<figure class="proof">/g)?.length, 1);
 });

@@ -19,7 +19,7 @@ import type { ReadFindings } from "../service/members.ts";
 import { type FaultPeriod, faultPeriodsOf, leadingPeriodOf } from "../service/periods.ts";
 import { groupLabel } from "../text/groups.ts";
 import { type Cell, errorsCell, isState, type LatencyMeasure, latencyCell, sharedTail } from "../text/indicative.ts";
-import { isUnavailable, NO_EVENTS, silenceText, UNAVAILABLE } from "../text/requests.ts";
+import { errorsOf, isUnavailable, NO_EVENTS, silenceText, UNAVAILABLE } from "../text/requests.ts";
 
 /** More phases than this are shown together. */
 const PHASES_MAX = 4;
@@ -36,8 +36,6 @@ export interface Period<Row = readonly Cell[]> {
   readonly who?: string;
   /** Set if it covers members that served alike during some faults. */
   readonly group?: ServiceGroup;
-  /** Set if the sentence under the verdict says what those members did not serve. */
-  readonly isDescribed?: boolean;
   /** One for each class of `classesOf`, for watches and for each workload. A row of cells begins with its label. */
   readonly rows: readonly Row[];
 }
@@ -112,9 +110,8 @@ export function periodsOf(samples: Samples, verdict: ReadFindings): readonly Per
 
 /** `all` is the time in any fault, which follows if the periods that are shown leave some of it out. */
 function faultPeriods(all: PooledPeriod, samples: Samples, verdict: ReadFindings): readonly Period<MeasuredRow>[] {
-  const every = faultPeriodsOf(samples, verdict);
-  const open = every.filter(({ summary }) => summary.loop === "open");
-  const [described, leading] = [every, open].map((periods) => leadingPeriodOf(periods, samples));
+  const open = faultPeriodsOf(samples, verdict).filter(({ summary }) => summary.loop === "open");
+  const leading = leadingPeriodOf(open, samples);
   const main = open.filter((period) => !period.isTransition || period === leading);
   const shown = main.length <= FAULT_PERIODS_MAX ? main : main.filter((period) => period === leading);
   const isWhole = all.durationNs - sum(shown.map(({ summary }) => summary.durationNs)) < OMITTED_MAX_NS;
@@ -125,12 +122,21 @@ function faultPeriods(all: PooledPeriod, samples: Samples, verdict: ReadFindings
         name: isWhole && main.length === 1 ? DURING_FAULTS : `during ${period.summary.name}`,
         ...(who !== null && { who }),
         group,
-        isDescribed: period === described,
-        rows: requestRows(group.requests, period.summary, groupWatchRows(group), true),
+        rows: requestRows(provenRequestsOf(group), period.summary, groupWatchRows(group), true),
       };
     }),
   );
   return isWhole ? parts : [...parts, { ...ALL_FAULTS, rows: pooledRows(all, true) }];
+}
+
+/** Beside a service that stopped, a row of successes that all came near the faults' ends would pass for service. */
+function provenRequestsOf({ requests, stopped, members }: ServiceGroup): RequestMeasurements {
+  const isUnproven = (name: OperationClass): boolean =>
+    members.every((member) =>
+      member.requests.classes.every((one) => one.class !== name || one.inFaults?.isUnproven === true),
+    );
+  const classes = requests.classes.filter((one) => errorsOf([one]) > 0 || !isUnproven(one.class));
+  return stopped.length === 0 ? requests : { ...requests, classes };
 }
 
 function pooledRows(summary: IntervalSummary, hasFaults: boolean): readonly MeasuredRow[] {

@@ -2,7 +2,14 @@
 
 import { sum } from "../../../base/sum.ts";
 import { behindNsOf, errorShareOf, GROUPS_MAX, type ServiceGroup } from "./groups.ts";
-import { type MemberService, PAUSE_MIN_NS, requestServices, type Service, type ServiceKind } from "./members.ts";
+import {
+  type FaultSummary,
+  type MemberService,
+  PAUSE_MIN_NS,
+  requestServices,
+  type Service,
+  type ServiceKind,
+} from "./members.ts";
 import type { FaultPeriod } from "./periods.ts";
 
 /** One value stands for several members only if each member's own is within this share of it. */
@@ -22,6 +29,8 @@ export interface ServedClaim {
   readonly errorShare: Spread | null;
   /** The most that a read was stale, or a watcher behind, on any of them. */
   readonly behindNs: number | null;
+  /** Set if one of them was far more so at another time of one of these faults. */
+  readonly behindElsewhereNs: number | null;
   readonly isViolated: boolean;
 }
 
@@ -34,11 +43,17 @@ export interface Clause {
   readonly served: readonly ServedClaim[];
   /** No outage of what they served was longer. It is 0 if none was long enough to mention, and null if unknown. */
   readonly pauseNs: number | null;
+  /** Those of the members that paused or had errors, and that other faults had hit until just before. */
+  readonly rejoining: NonNullable<FaultSummary["rejoining"]>;
   /** Set for members that fared better than the first, and stopped nothing. They get few words. */
   readonly isBrief: boolean;
 }
 
-export function clausesOf({ groups }: FaultPeriod): readonly Clause[] {
+/** `periods` are all of the run's. */
+export function clausesOf({ groups, summary }: FaultPeriod, periods: readonly FaultPeriod[]): readonly Clause[] {
+  const related = periods
+    .filter((other) => other.summary.faults.some((fault) => summary.faults.includes(fault)))
+    .flatMap((other) => other.groups.flatMap(({ members }) => members));
   const isProven = ({ services }: MemberService): boolean => services.some(({ state }) => state !== "unproven");
   const told = groups.filter(({ members }) => members.some(isProven));
   const hasStop = told.some(({ stopped }) => stopped.length > 0);
@@ -50,7 +65,8 @@ export function clausesOf({ groups }: FaultPeriod): readonly Clause[] {
     );
     // The pause of the whole cluster has a sentence of its own.
     const pausesNs = served.flatMap(({ member, service }) => (member.member === null ? [] : (service.pauseNs ?? [])));
-    const longestNs = Math.max(0, ...pausesNs);
+    const isPauseKnown = pausesNs.length > 0 && members.every(({ change }) => change === undefined);
+    const longestNs = isPauseKnown ? Math.max(...pausesNs) : 0;
     const isBrief = i > 0 && stopped.length === 0;
     // Where a service stopped, that is the news. Otherwise the faults can only show in the medians.
     const hasMedians = stopped.length === 0 && !(hasStop && i === told.length - 1);
@@ -59,18 +75,29 @@ export function clausesOf({ groups }: FaultPeriod): readonly Clause[] {
       const behindNs = behindNsOf(members, kind);
       // While a member pauses, it cannot learn of the latest writes either.
       const isNotable = behindNs !== null && behindNs >= LAG_MIN_NS + longestNs;
+      const same = related.filter((other) => own.some(({ member }) => member.member === other.member));
+      const worstNs = Math.max(0, ...same.map((member) => behindNsOf([member], kind) ?? 0));
+      const isWorseElsewhere = isNotable && worstNs > (1 + NEAR_SHARE) * behindNs;
       return {
         kind,
         members: own.map(({ member }) => member),
         medianNs: hasMedians ? medianOf(kind, services, group) : null,
         errorShare: errorShareIn(services),
         behindNs: isNotable || (!isBrief && kind !== "events") ? behindNs : null,
+        behindElsewhereNs: isWorseElsewhere ? worstNs : null,
         isViolated: services.every(({ isViolated }) => isViolated),
       };
     });
     const pauseNs = longestNs < PAUSE_MIN_NS ? 0 : longestNs;
-    return { group, members, stopped, served: claims, pauseNs: pausesNs.length === 0 ? null : pauseNs, isBrief };
+    const rejoining = (summary.rejoining ?? []).filter((one) =>
+      served.some(({ member, service }) => member.member === one.member && hasFailedOrPaused(service)),
+    );
+    return { group, members, stopped, served: claims, pauseNs: isPauseKnown ? pauseNs : null, rejoining, isBrief };
   });
+}
+
+function hasFailedOrPaused(service: Service): boolean {
+  return errorShareOf(service) >= ERROR_SHARE_MIN || (service.pauseNs ?? 0) >= PAUSE_MIN_NS;
 }
 
 /** One value is that of the table's row. */

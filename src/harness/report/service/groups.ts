@@ -12,15 +12,13 @@ import {
 } from "../../model/samples.ts";
 import type { Side } from "../../model/sides.ts";
 import { errorsOf, isUnavailable } from "../text/requests.ts";
-import type { FaultSummary, MemberService, Service, ServiceKind } from "./members.ts";
+import { ERRORS_MIN, type FaultSummary, type MemberService, type Service, type ServiceKind } from "./members.ts";
 
 /** More groups than this would not fit a sentence. The members are then grouped only by what they stopped serving. */
 export const GROUPS_MAX = 3;
 /** Two members differ in a quantity if one has this many times the other's, and more by that quantity's margin. */
 const FACTOR = 3;
 const MARGINS = { medianNs: 2e6, share: 0.1, waitNs: 1e9 } as const;
-/** Fewer errors could be chance. */
-const ERRORS_MIN = 5;
 
 export interface ServiceGroup {
   readonly members: readonly MemberService[];
@@ -36,7 +34,7 @@ export interface ServiceGroup {
 
 /** The groups that fared worst come first. */
 export function groupsOf(members: readonly MemberService[], summary: FaultSummary): readonly ServiceGroup[] {
-  const fine = clustered(members, (a, b) => haveSameStops(a, b) && !differ(a, b));
+  const fine = clustered(members, (a, b) => haveSameStops(a, b) && a.change === b.change && !differ(a, b));
   const clusters = fine.length > GROUPS_MAX ? clustered(members, haveSameStops) : fine;
   return clusters.map((own) => {
     const side = summary.sides?.find((one) => areSide(own, one, summary));
@@ -104,7 +102,8 @@ export function errorShareOf({ errors, requests }: Service): number {
 
 /**
  * How badly some members fared, as a list whose earlier items outweigh the later: violations, the time without each
- * service, whole seconds of staleness or lag, the time that errors amount to, and the slowest median.
+ * service, whole seconds of staleness or lag, the time that errors amount to, whether any joined or left, and the
+ * slowest median.
  */
 export function harmOf(members: readonly MemberService[]): readonly number[] {
   const timeNs = (shareOf: (service: Service) => number): number =>
@@ -115,6 +114,7 @@ export function harmOf(members: readonly MemberService[]): readonly number[] {
     timeNs(({ state }) => Number(state === "stopped")),
     Math.floor(Math.max(0, ...served.map(({ behindNs }) => behindNs ?? 0)) / 1e9),
     timeNs(errorShareOf),
+    Number(members.some(({ change }) => change !== undefined)),
     Math.max(0, ...served.flatMap(({ mediansNs }) => mediansNs)),
   ];
 }

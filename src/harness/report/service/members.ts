@@ -9,6 +9,7 @@ import {
   type ClassSummary,
   type IntervalSummary,
   type LatencySummary,
+  type NamedIntervalSummary,
   type RequestMeasurements,
   type RequestSummary,
   type Samples,
@@ -29,17 +30,19 @@ export type ServiceKind = OperationClass | "writes" | WorkloadSubject | "events"
 const MEDIAN_COVERAGE_MIN = 0.8;
 /** A healthy store on a busy host has shorter gaps and waits. */
 export const PAUSE_MIN_NS = 500e6;
+/** Fewer errors could be chance. */
+export const ERRORS_MIN = 5;
 
 /** How one kind of request, or the watches, fared on one member. */
 export interface Service {
   readonly kind: ServiceKind;
   readonly state: ServiceState;
-  /** Both are 0 for events. */
+  /** Both are 0 for events. They leave out the errors of requests that were overdue when the faults began. */
   readonly requests: number;
   readonly errors: number;
   /** The median of each class, with the most frequent class first. Empty if there were too few successes. */
   readonly mediansNs: readonly number[];
-  /** No outage was longer. Null for what has no outages: events, workloads and closed loops. */
+  /** No outage was longer. Null for what has no outages: events, workloads, closed loops and a `change`. */
   readonly pauseNs: number | null;
   /** How stale a serializable read became, or how far a watcher fell behind. Null if that is not known. */
   readonly behindNs: number | null;
@@ -53,6 +56,8 @@ export interface MemberService {
   readonly member: string | null;
   /** Set if a repeating fault hit the member only at times. It then has an entry for each side. */
   readonly side: Side | null;
+  /** Set if the member was in the cluster for only a part of the time. */
+  readonly change?: "added" | "removed";
   readonly durationNs: number;
   readonly requests: RequestMeasurements;
   /** Null without watchers, and if the run did not measure their latency by member. */
@@ -61,7 +66,8 @@ export interface MemberService {
 }
 
 /** An interval with faults. The earliest releases stored only the window `during`, which has few of its fields. */
-interface FaultTime extends Pick<IntervalSummary, "classes" | "watchDelivery" | "durationNs"> {
+interface FaultTime
+  extends Pick<NamedIntervalSummary, "classes" | "watchDelivery" | "durationNs" | "added" | "removed" | "rejoining"> {
   readonly name: string;
   readonly loop: "open" | "closed";
   readonly faults: readonly string[];
@@ -102,7 +108,7 @@ export function memberServicesOf(summary: FaultSummary, samples: Samples, verdic
   }
   const asked = (places ?? []).filter(({ name, members }) => members.includes(name));
   const names = new Set([...asked.map(({ name }) => name), ...watches.map(({ member }) => member)]);
-  return [...names].sort(byName).flatMap((member) => {
+  const members = [...names].sort(byName).flatMap((member) => {
     const bySide = memberSides.filter(({ name }) => name === member);
     const watched = watches.filter((one) => one.member === member);
     if (bySide.length === 0 && watched.length < SIDES.length)
@@ -118,6 +124,21 @@ export function memberServicesOf(summary: FaultSummary, samples: Samples, verdic
       return serviceOf({ member, side, durationNs: requests?.durationNs ?? durationNs / 2 }, requests ?? NONE, watch);
     });
   });
+  return members.flatMap((member) => withChange(member, summary));
+}
+
+/**
+ * The gaps of a member that joined or left include the time without it, and a removal fails the requests that it meets.
+ * Empty if nothing else is known of such a member.
+ */
+function withChange(member: MemberService, summary: FaultSummary): readonly MemberService[] {
+  const change = (["removed", "added"] as const).find((one) => summary[one]?.some((name) => name === member.member));
+  if (change === undefined) return [member];
+  const services = member.services.map((service): Service => {
+    const isChance = service.state === "stopped" && service.errors < ERRORS_MIN;
+    return { ...service, state: isChance ? "unproven" : service.state, pauseNs: null };
+  });
+  return services.every(({ state }) => state === "unproven") ? [] : [{ ...member, change, services }];
 }
 
 const NONE: RequestMeasurements = { classes: [], outagesNs: {} };
@@ -150,13 +171,17 @@ function requestService(kind: ServiceKind, classes: readonly RequestSummary[]): 
   return {
     kind,
     state: hasServed ? "served" : unserved,
-    requests: requestsOf(classes),
-    errors: errorsOf(classes),
+    requests: requestsOf(classes) - inheritedErrorsOf(classes),
+    errors: errorsOf(classes) - inheritedErrorsOf(classes),
     mediansNs: isTimed ? timed.flatMap(({ latency }) => latency.p50Ns ?? []) : [],
     pauseNs: null,
     behindNs: null,
     isViolated: false,
   };
+}
+
+function inheritedErrorsOf(classes: readonly RequestSummary[]): number {
+  return sum(classes.map(({ overdue }) => overdue?.inheritedErrors ?? 0));
 }
 
 /**
@@ -166,7 +191,8 @@ function requestService(kind: ServiceKind, classes: readonly RequestSummary[]): 
 function pauseNsOf(classes: readonly ClassSummary[], { outagesNs, idleGapsNs }: RequestMeasurements): number | null {
   const measured = classes.filter((one) => outagesNs[one.class] !== undefined);
   if (measured.length === 0) return null;
-  const isPrompt = errorsOf(classes) === 0 && classes.every(({ latency }) => (latency.maxNs ?? 0) < PAUSE_MIN_NS);
+  const waitsNs = classes.map(({ overdue, latency }) => overdue?.longestWaitNs ?? latency.maxNs ?? 0);
+  const isPrompt = errorsOf(classes) === inheritedErrorsOf(classes) && Math.max(...waitsNs) < PAUSE_MIN_NS;
   if (isPrompt || measured.every((one) => outagesNs[one.class] === 0)) return 0;
   const idleNs = (name: OperationClass): number => (measured.length > 1 ? (idleGapsNs?.[name] ?? 0) : 0);
   return Math.min(...measured.map(({ class: name }) => Math.max(outagesNs[name] as number, idleNs(name))));

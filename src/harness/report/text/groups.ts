@@ -1,4 +1,5 @@
 /** Names the members that served alike during some faults, in sentences, legends and tables. */
+import type { Side } from "../../model/sides.ts";
 import { ALL_OF } from "../service/baseline.ts";
 import type { ServiceGroup } from "../service/groups.ts";
 import type { MemberService } from "../service/members.ts";
@@ -12,13 +13,28 @@ export const GROUPS_LEGEND =
 const NAMED_MAX = 3;
 /** A run that did not measure its members apart says nothing about any one of them. */
 const POOLED_NAME = "the cluster";
+/** The last group, if it is not exactly the side `others`. */
+const REST_NAME = "the rest";
 
-/** A member is named with its side if it fared otherwise on the other one. */
+/** A member is named with its side if it fared otherwise on the other one, and with its addition or removal. */
 export function memberNames(members: readonly MemberService[]): readonly string[] {
   return [...Map.groupBy(members, ({ member }) => member)].map(([member, own]) => {
     const side = own.length === 1 ? own[0]?.side : null;
-    return `${member ?? POOLED_NAME}${side ? ` (while ${side === "hit" ? "" : "not "}hit)` : ""}`;
+    const note = own[0]?.change ?? (side ? whileText(side) : null);
+    return `${member ?? POOLED_NAME}${note === null ? "" : ` (${note})`}`;
   });
+}
+
+function whileText(side: Side): string {
+  return side === "hit" ? "while hit" : "while not hit";
+}
+
+/** Members that took turns on one side share their note. */
+function namesText(members: readonly MemberService[]): string {
+  const side = members[0]?.side;
+  const haveTurns = side && members.length > 1 && members.every((one) => one.side === side && !one.change);
+  if (!haveTurns) return ALL_OF.format(memberNames(members));
+  return `${ALL_OF.format(members.map(({ member }) => member ?? POOLED_NAME))} (each ${whileText(side)})`;
 }
 
 /** For a sentence or a legend, whose reader may not know the term "hit" yet. `members` may be a part of the group. */
@@ -27,13 +43,12 @@ export function groupName(
   period: FaultPeriod,
   members: readonly MemberService[] = group.members,
 ): string {
-  const names = ALL_OF.format(memberNames(members));
+  const names = namesText(members);
   if (members.length < group.members.length) return names;
-  if (isRest(group, period)) return SIDE_NAMES.others;
-  if (group.side !== "hit") return names;
-  const hit = `hit by ${period.summary.faults.length === 1 ? "the" : "a"} fault`;
-  if (!haveChangedSides(group)) return `${names} (${hit})`;
-  return group.members.length === 1 ? names : `the members ${hit}`;
+  if (isRest(group, period) && group.side === "others") return SIDE_NAMES.others;
+  if (haveChangedSides(group) || haveJoinedOrLeft(group)) return names;
+  if (isRest(group, period)) return REST_NAME;
+  return group.side === "hit" ? `${names} (hit by ${period.summary.faults.length === 1 ? "the" : "a"} fault)` : names;
 }
 
 /** The label of a group's rows, such as "hit: n1" or "n2, n3". Null if they cover every member that had any load. */
@@ -42,8 +57,8 @@ export function groupLabel(group: ServiceGroup, period: FaultPeriod): string | n
   const { sides = [] } = period.summary;
   const isEach = sides.every(({ members }) => members.every((member) => names.includes(member)));
   if (period.groups.length === 1 && (isEach || names.includes(POOLED_NAME))) return null;
-  if (isRest(group, period)) return SIDE_NAMES.others;
-  if (group.side !== "hit") return names.join(", ");
+  if (isRest(group, period)) return group.side === "others" ? SIDE_NAMES.others : REST_NAME;
+  if (group.side !== "hit" || haveJoinedOrLeft(group)) return names.join(", ");
   return haveChangedSides(group) || names.length > NAMED_MAX ? "hit members" : `hit: ${names.join(", ")}`;
 }
 
@@ -51,9 +66,13 @@ function haveChangedSides({ members }: ServiceGroup): boolean {
   return members.some(({ side }) => side !== null);
 }
 
-/** Whether "the others" is shorter than names, and true: it must not seem to cover a member that had no load. */
+function haveJoinedOrLeft({ members }: ServiceGroup): boolean {
+  return members.some(({ change }) => change !== undefined);
+}
+
+/** Whether one word for the last group is shorter than names, and does not seem to cover a member without load. */
 function isRest(group: ServiceGroup, { groups, summary: { sides } }: FaultPeriod): boolean {
-  if (groups.length === 1 || group !== groups.at(-1) || sides === undefined) return false;
+  if (groups.length === 1 || group !== groups.at(-1) || sides === undefined || haveJoinedOrLeft(group)) return false;
   const known = groups.flatMap(({ members }) => members.map(({ member }) => member));
   const isComplete = sides.every(({ members }) => members.every((member) => known.includes(member)));
   return isComplete && (group.side === "others" || haveChangedSides(group) || group.members.length > NAMED_MAX);

@@ -41,6 +41,7 @@ const requests = z.object({
   inFaults: z
     .object({ okPerSecond: number, isUnavailable: z.boolean(), isUnproven: z.literal(true).optional() })
     .optional(),
+  overdue: z.object({ inheritedErrors: number, passedOn: number, longestWaitNs: number }).optional(),
   perSecond: number,
   unthrottledPerSecond: number.nullish(),
   latency,
@@ -118,6 +119,9 @@ const namedInterval = interval.extend({
   isUnplanned: z.literal(true).optional(),
   disabled: texts.optional(),
   whileAble: z.array(z.object({ member: text, ok: number, errors: number, durationNs: number })).optional(),
+  added: texts.optional(),
+  removed: texts.optional(),
+  rejoining: z.array(z.object({ member: text, after: text })).optional(),
 });
 
 const episode = z.object({ durationNs: number, interval: text.optional() });
@@ -170,7 +174,7 @@ const overview = interval.extend({
   loop,
   phases: texts,
   writeOutage: span.nullable(),
-  faultOutages: z.array(span.extend({ fault: text })),
+  faultOutages: z.array(span.extend({ fault: text, metNs: number.optional() })),
   conditions: z.partialRecord(z.enum(CONDITIONS), interval).optional(),
 });
 

@@ -71,7 +71,9 @@ function requestsOf({ operations }, spans) {
     while (endNs > spans[at].end && addsFault(spans[at], spans[at + 1])) at++;
     const fromNs = startNs - intendedNs > 2 * MS ? intendedNs : startNs;
     const [isOk, revision] = [outcome.kind === "ok", outcome.response?.revision];
-    return { member, kind: kindOf(request), request, span: spans[at], startNs, fromNs, endNs, isOk, revision };
+    const [kind, span] = [kindOf(request), spans[at]];
+    const isInherited = !isOk && span.start - fromNs >= 100 * MS;
+    return { member, kind, request, span, startNs, fromNs, endNs, isOk, isInherited, revision };
   });
 }
 
@@ -116,6 +118,7 @@ function truthOf(run, requests, member: string, kind: string, spans) {
   const all = requests.filter((one) => isOn(member, one) && one.kind === kind);
   const asked = all.filter(({ span }) => spans.includes(span));
   const errors = asked.filter(({ isOk }) => !isOk);
+  const own = asked.filter(({ isInherited }) => !isInherited);
   const endsNs = all.flatMap(({ isOk, endNs }) => (isOk ? endNs : [])).sort((a, b) => a - b);
   const gapsNs = spans.flatMap((span) => {
     const marks = [span.start, ...endsNs.filter((ns) => ns > span.start && ns < span.end), span.end];
@@ -135,7 +138,13 @@ function truthOf(run, requests, member: string, kind: string, spans) {
     wasAsked: asked.length > 0,
     wasDenied: errors.length > 0 && errors.length === asked.length,
     latencies: asked.flatMap(({ isOk, fromNs, endNs }) => (isOk ? endNs - fromNs : [])),
-    errorShare: errors.length / asked.length,
+    errorShare: own.filter(({ isOk }) => !isOk).length / Math.max(1, own.length),
+    // Some request must have failed or waited in the spans themselves for a pause to be theirs.
+    hasFailedOrWaited:
+      own.some(({ isOk }) => !isOk) ||
+      all.some(({ fromNs, endNs }) =>
+        spans.some(({ start, end }) => Math.min(end, endNs) - Math.max(start, fromNs) >= 500 * MS),
+      ),
     pauseNs: largest(gapsNs),
     behindNs: () => largest(reads.map(staleNs)),
   };
@@ -184,7 +193,11 @@ function assertServed({ kind, medianNs, errorShare, behindNs, members }, clause,
  */
 export function assertTrueToHistory(given, isPlain: boolean) {
   const { samples, verdict, history } = given;
-  const run = { ...given, rises: risesOf(history) };
+  const leftNs = new Map();
+  for (const { kind, member, atNs } of history.events)
+    if (kind === "member-removed") leftNs.set(member, atNs);
+    else if (kind === "member-added") leftNs.delete(member);
+  const run = { ...given, rises: risesOf(history), leftNs };
   const spans = spansOf(run);
   const requests = requestsOf(history, spans);
   const periods = faultPeriodsOf(samples, verdict);
@@ -200,7 +213,9 @@ export function assertTrueToHistory(given, isPlain: boolean) {
         side === null || active.some(({ hit }) => hit.includes(member)) === (side === "hit");
       return truthOf(run, requests, member, kind, own.filter(isOnSide));
     };
-    const clauses = clausesOf(period);
+    const clauses = clausesOf(period, periods);
+    const { added = [], removed = [] } = period.summary;
+    const hasChanged = (member: string): boolean => added.includes(member) || removed.includes(member);
     for (const clause of clauses) {
       // The history does not tell the requests of a workload apart, as its timings do.
       for (const kind of clause.stopped.filter((one) => !isWorkloadSubject(one)))
@@ -208,12 +223,25 @@ export function assertTrueToHistory(given, isPlain: boolean) {
           const { hasServed, wasAsked } = truthOn(member, kind);
           assert.ok(wasAsked && !hasServed, `${kind} on ${member.member} did not stop in ${period.summary.name}`);
         }
+      const ofMix = clause.served.filter(({ kind }) => !isWorkloadSubject(kind));
+      if (clause.pauseNs > 0)
+        assert.ok(
+          ofMix.some(({ kind, members }) => members.some((member) => truthOn(member, kind).hasFailedOrWaited)),
+          `nothing failed or waited in ${period.summary.name}, but a pause is claimed`,
+        );
+      for (const { member, change } of clause.members) {
+        const hasLeft =
+          run.leftNs.has(member) &&
+          own.some(({ start, end }) => run.leftNs.get(member) >= start && run.leftNs.get(member) < end);
+        assert.equal(change === "removed", hasLeft, `the removal of ${member}`);
+        if (change !== undefined) assert.equal(clause.pauseNs, null, `${member} was absent for a time`);
+      }
       for (const claim of clause.served)
         if (!isWorkloadSubject(claim.kind)) assertServed(claim, clause, truthOn, isPlain);
     }
     // A plan of one member measures no member apart, even if the cluster grows.
     const isPooled = period.groups[0]?.members[0].member === null;
-    const denied = (isPooled ? [] : everyone).flatMap((member) =>
+    const denied = (isPooled ? [] : everyone.filter((member) => !hasChanged(member))).flatMap((member) =>
       kinds.flatMap((kind) => {
         const { wasDenied, hasServed } = truthOn({ member, side: null }, kind);
         return wasDenied && !hasServed ? { member, kind } : [];

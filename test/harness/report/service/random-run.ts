@@ -23,6 +23,8 @@ export interface TimedEffect extends Effect {
   readonly from: number;
   readonly to: number;
   readonly flaps?: number;
+  /** Set for what the store does without a fault, of which the run has no events. */
+  readonly isUnrecorded?: true;
 }
 
 export interface Scenario {
@@ -166,6 +168,7 @@ function eventsOf(initial: readonly string[], faults: readonly TimedEffect[], en
   return [
     { atNs: 0, kind: "phase-started", phase: "steady" },
     ...faults.flatMap((effect) => {
+      if (effect.isUnrecorded) return [];
       const { name: fault, members, from, to, cuts, leaves } = effect;
       const receivers = Object.fromEntries(
         [...Map.groupBy(cuts ?? [], ([sender]) => sender)].map(([sender, links]) => [

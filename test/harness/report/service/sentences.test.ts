@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { detailSections } from "../../../../src/commands/run/detail.ts";
 import { terminalText } from "../../../../src/commands/shared/outcome-text.ts";
+import { evaluateRunThresholds } from "../../../../src/harness/metrics/thresholds.ts";
 import { measuredSentences } from "../../../../src/harness/report/text/measured/sentences.ts";
 import { runDocument } from "../../../commands/golden/screens.ts";
 import { runOf, type Scenario, type TimedEffect } from "./random-run.ts";
@@ -80,7 +81,7 @@ test("a member that was neither asked nor owed events is not named, nor covered 
 test("one member's errors are no pause of all members", () => {
   const [service, pause] = sentencesOf({ faults: [ISOLATED] });
   assert.match(service, /; the others kept serving\.$/);
-  assert.match(pause, /^No member acknowledged a write for \d+ ms, /);
+  assert.equal(pause, "Writes never paused on all members at once for as long as 500 ms.");
 });
 
 test("a slow member does not share a median with fast ones", () => {
@@ -110,7 +111,7 @@ test("a repeating fault is told by whom it hit at the time", () => {
   }));
   assert.equal(
     sentencesOf({ faults })[0],
-    "During kill (6.02 s in all), the members hit by the fault served no linearizable reads, serializable reads, writes or watch events; the others kept serving.",
+    "During kill (6.02 s in all), n2 and n3 (each while hit) served no linearizable reads, serializable reads, writes or watch events; the others kept serving.",
   );
 });
 
@@ -128,4 +129,58 @@ test("of many faults, the table has the one that is described, and all of them p
     /^during kill-2\n hit: n2 linearizable get unavailable$.*^ the others .*^all faults .*^ pooled /ms,
   );
   assert.match(screen, /During kill-2 \(1 of 3 faults\), n2 /);
+});
+
+const ALL = ["n1", "n2", "n3"];
+/** The store hangs without a fault from 2 s on. */
+const HANG = { name: "hang", members: ALL, frozen: ALL, from: 2, to: 9, isUnrecorded: true } as const;
+
+test("a pause that was under way is not put down to the fault that it met, even one that repeats", () => {
+  const crash = { name: "crash", members: ["n2"], down: ["n2"], from: 7, to: 8 };
+  for (const faults of [[crash], [{ ...crash, from: 0.5, to: 1 }, crash]]) {
+    const { samples, verdict } = runOf({ faults: [HANG, ...faults] });
+    const pause = measuredSentences({ ...samples, electionTimeoutNs: 1e9 }, verdict).at(-1);
+    assert.match(pause, /, starting [12]\.\d s into the run, 5\.\d\d s before crash \(/);
+  }
+});
+
+test("a member that joins or leaves is named so, and no pause is counted from the time without it", () => {
+  const swap = { name: "swap", members: ALL, joins: true, from: 2, to: 8 } as const;
+  assert.match(sentencesOf({ faults: [swap] })[0], /^During swap, n4 \(added\) served (?!.*pausing)/);
+  const shrink = { name: "shrink", members: ALL, leaves: "n3", from: 2, to: 8 };
+  const slow = { name: "slow", members: ALL, slowClients: ["n3"], delayMs: 10, from: 2, to: 8 };
+  for (const faults of [[shrink], [shrink, slow]])
+    assert.doesNotMatch(sentencesOf({ faults, ratePerSecond: 300 })[0], /n3(?! \(removed\))|\(removed\) kept/);
+});
+
+test("the errors of requests that already hung are not a later fault's, and its thresholds say so", () => {
+  const lat = { name: "lat", members: ALL, slowClients: ALL, delayMs: 5, from: 4, to: 9 };
+  const hang = { ...HANG, frozen: [], withoutClients: ALL, to: 4.05 };
+  const { samples, verdict } = runOf({ faults: [hang, lat], deadlineSeconds: 1 });
+  const reasonOf = (figure: string, limit: number) =>
+    evaluateRunThresholds([{ text: figure, figure, comparison: "<", limit }], samples, verdict)[0].reason;
+  assert.match(reasonOf("put.lat.errors", 0.001), /^that includes \d+ failed requests? sent before lat$/);
+  assert.match(reasonOf("put.steady.errors", 0.9), /^that leaves out \d+ requests still waiting when the next /);
+  assert.equal(reasonOf("put.run.errors", 0.001), undefined);
+  assert.doesNotMatch(measuredSentences(samples, verdict).at(-2), /failed|pausing/);
+});
+
+test("the aftermath of another fault is named", () => {
+  const reject = { name: "rep", members: ["n3"], from: 1, to: 2 };
+  const backoff = { ...HANG, frozen: [], withoutClients: ["n3"], from: 2, to: 3.5 };
+  const [service] = sentencesOf({ faults: [reject, backoff, { ...ISOLATED, from: 2.1 }], deadlineSeconds: 0.5 });
+  assert.match(service, /; n3 served[^;]* failed\), just after rep had hit n3; /);
+});
+
+test("a staleness that grew further under the same fault says so", () => {
+  const freeze = { name: "freeze", members: ["n3"], withoutClients: ["n3"], from: 3, to: 7 };
+  const [service] = sentencesOf({ faults: [{ ...ISOLATED, to: 9 }, freeze] });
+  assert.match(service, /\(up to [45]\.\d\d s stale, and [67]\.\d\d s at another time\)/);
+});
+
+test("a member that kept one row says that all else stopped, and only the side `others` has that label", () => {
+  const screen = screenOf({ faults: [CUT_LINK], members: 5 });
+  assert.match(screen, /^ n2 serializable get [\d.]+ \d+ µs all else unavailable$/m);
+  assert.match(screen, /^ the rest /m);
+  assert.doesNotMatch(screen, /the others/);
 });

@@ -76,10 +76,7 @@ function ratePlot(id: string, title: string, series: readonly PlotSeries[]): Lin
 
 /** A member without clients would lower its side's rate, or look unavailable. */
 function among(used: readonly string[], groups: readonly MemberGroup[]): readonly MemberGroup[] {
-  return groups.map((group) => ({
-    ...group,
-    membersIn: (span) => group.membersIn(span).filter((member) => used.includes(member)),
-  }));
+  return groups.map((group) => ({ ...group, members: group.members.filter((member) => used.includes(member)) }));
 }
 
 /** Adjacent buckets of one phase, which make one point. */
@@ -106,13 +103,12 @@ function linesOf(
   measure: (slice: Slice, members: readonly string[]) => number | null,
 ): readonly PlotSeries[] {
   const slices = slicesOf(buckets);
-  return groups.map(({ label, colour, membersIn }) => ({
+  return groups.map(({ label, colour, members }) => ({
     label,
     colour,
     points: slices.flatMap((slice, i) => {
       const { startNs, endNs } = slice;
       const middleNs = Math.round((startNs + endNs) / 2);
-      const members = membersIn(slice);
       const value = members.length === 0 ? null : measure(slice, members);
       const point = [middleNs, value === null ? null : rounded(value)] as const;
       // Phases are a few milliseconds apart. Only a pause with room for a point breaks the line.

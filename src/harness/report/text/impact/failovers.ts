@@ -11,7 +11,7 @@ import { joinMetricName, UNPROVOKED_METRIC, WHOLE_RUN } from "../../../model/met
 import { OPERATION_CLASSES, OPERATIONS } from "../../../model/operations.ts";
 import type { NamedIntervalSummary, Samples } from "../../../model/samples.ts";
 import { ALL_OF } from "../../service/baseline.ts";
-import { byName } from "../../service/members.ts";
+import { byName, PAUSE_MIN_NS } from "../../service/members.ts";
 import { nameForThresholds, whenText } from "./context.ts";
 
 /** An outage this long is an incident even if a long election timeout explains it. */
@@ -29,6 +29,10 @@ export function writePauseText(samples: Samples): string | null {
   const outage = samples.outage ?? longest;
   const { writers, isAll, isOfEach } = writePauseOf(outage, samples);
   const through = isAll ? null : ALL_OF.format(writers);
+  const never =
+    through === null
+      ? "Writes never paused on all members at once"
+      : `Writes through ${through} never paused${writers.length > 1 ? " at once" : ""}`;
   if (outage === null) {
     const hasWritten = stretches.some(
       ({ loop, faults, classes }) =>
@@ -36,11 +40,11 @@ export function writePauseText(samples: Samples): string | null {
         faults.length > 0 &&
         classes.some((one) => OPERATIONS[one.class].request !== "get" && one.ok > 0),
     );
-    if (!hasWritten || overview?.writeOutage !== null) return null;
-    return through === null
-      ? "Writes never paused on all members at once"
-      : `Writes through ${through} never paused${writers.length > 1 ? " at once" : ""}`;
+    return hasWritten && overview?.writeOutage === null ? never : null;
   }
+  // A short gap in which some member had no outage is only the time between two requests to that member.
+  if (!isOfEach && Math.max(lengthOf([outage]), lengthOf([longest ?? outage])) < PAUSE_MIN_NS)
+    return `${never} for as long as ${formatDuration(PAUSE_MIN_NS)}`;
   const earlier = longest !== null && lengthOf([longest]) > lengthOf([outage]) ? longest : null;
   const before = earlier === null ? "" : `, and before the faults for ${spanText(earlier, samples)}`;
   const paused = through === null ? "Writes paused on all members" : `Writes, which went only to ${through}, paused`;
@@ -111,11 +115,24 @@ function isUnended({ endNs }: Span, { stretches = [] }: Samples): boolean {
   return last !== undefined && endNs >= last.startNs + last.durationNs;
 }
 
-/** ", during cut" or ", after cut". Empty if the outage is in no interval. */
-function causeText({ startNs, endNs }: Span, samples: Samples): string {
-  const faults = (samples.overview?.faultOutages ?? [])
+/** ", during cut" or ", after cut", and ", 6.00 s before crash" for a fault that met an outage under way. */
+function causeText(outage: Span, samples: Samples): string {
+  const { startNs, endNs } = outage;
+  const firstStartNs = (fault: string): number =>
+    samples.stretches?.find(({ faults }) => faults.includes(fault))?.startNs ?? startNs;
+  const met = (samples.overview?.faultOutages ?? [])
     .filter((one) => one.startNs === startNs && one.endNs === endNs)
-    .map(({ fault }) => fault);
+    .map(({ fault, metNs = firstStartNs(fault) }) => ({ fault, leadNs: metNs - startNs }));
+  // An outage begins with the last success, which is always a little before the fault that causes it.
+  const faults = met.flatMap(({ fault, leadNs }) => (leadNs < PAUSE_MIN_NS ? fault : []));
+  const [later] = met.filter(({ leadNs }) => leadNs >= PAUSE_MIN_NS).sort((a, b) => a.leadNs - b.leadNs);
+  if (later === undefined) return startText(outage, faults, samples);
+  const start = faults.length === 0 ? "" : startText(outage, faults, samples);
+  return `${start}, ${formatDuration(later.leadNs)} before ${later.fault}`;
+}
+
+/** `faults` were active when the outage began. Empty if it is in no interval. */
+function startText({ startNs, endNs }: Span, faults: readonly string[], samples: Samples): string {
   const atNs = startNs + BEFORE_HEAL_MAX * (endNs - startNs);
   const calm = samples.stretches?.findLast((one) => {
     if (one.faults.length > 0 || one.startNs > atNs) return false;

@@ -14,8 +14,10 @@ import { calmServiceText, faultServiceText } from "./service.ts";
  */
 export function measuredSentences(samples: Samples, verdict: Verdict): readonly string[] {
   const baseline = baselineOf(samples);
-  const fault = leadingPeriodOf(faultPeriodsOf(samples, verdict), samples);
-  const service = fault === null ? calmServiceText(baseline, verdict) : faultServiceText(fault, baseline, samples);
+  const periods = faultPeriodsOf(samples, verdict);
+  const fault = leadingPeriodOf(periods, samples);
+  const service =
+    fault === null ? calmServiceText(baseline, verdict) : faultServiceText(fault, periods, baseline, samples);
   const texts = [...readCostTexts(baseline, samples, verdict), service, writePauseText(samples)];
   return texts.flatMap((text) => (text === null ? [] : `${text}.`));
 }

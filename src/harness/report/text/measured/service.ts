@@ -34,16 +34,21 @@ const WORKLOAD_NOUNS: Readonly<Record<WorkloadSubject, string>> = {
 type NounOf = (kind: ServiceKind) => string;
 
 /** Null if no member is known to have served or stopped anything. */
-export function faultServiceText(period: FaultPeriod, baseline: Baseline | null, samples: Samples): string | null {
+export function faultServiceText(
+  period: FaultPeriod,
+  periods: readonly FaultPeriod[],
+  baseline: Baseline | null,
+  samples: Samples,
+): string | null {
   const sent = period.summary.classes.map((one) => one.class);
   const nounOf: NounOf = (kind) => {
     if (kind === "writes") return kind;
     if (kind === "events") return "watch events";
     return isWorkloadSubject(kind) ? WORKLOAD_NOUNS[kind] : (readsName(kind, sent) ?? "reads on new connections");
   };
-  const clauses = clausesOf(period).map((clause) => {
+  const clauses = clausesOf(period, periods).map((clause) => {
     const predicate = clause.isBrief ? briefText(clause, nounOf) : fullText(clause, nounOf);
-    return `${groupName(clause.group, period, clause.members)} ${predicate}`;
+    return `${groupName(clause.group, period, clause.members)} ${predicate}${rejoiningText(clause)}`;
   });
   return clauses.length === 0 ? null : `During ${periodText(period.summary, baseline, samples)}, ${clauses.join("; ")}`;
 }
@@ -100,13 +105,13 @@ function fullText({ members, stopped, served, pauseNs }: Clause, nounOf: NounOf)
   // What has no median goes last, so that it does not seem to share the next one.
   const sorted = served.toSorted((a, b) => Number(a.medianNs === null) - Number(b.medianNs === null));
   const items = sorted.map((claim, i) => {
-    const { kind, medianNs, errorShare, behindNs, isViolated } = claim;
+    const { kind, medianNs, errorShare, isViolated } = claim;
     const through =
       claim.members.length < members.length ? ` through ${ALL_OF.format(memberNames(claim.members))}` : "";
     const median =
       medianNs === null ? "" : ` in ${i === 0 ? "a median of " : ""}${spreadText(medianNs, formatDuration)}`;
     const remarks = [
-      ...(behindNs === null ? [] : [behindText(kind, behindNs)]),
+      ...(claim.behindNs === null ? [] : [behindText(kind, claim.behindNs, claim.behindElsewhereNs)]),
       ...(isViolated ? ["some stale, which is a violation"] : []),
       ...(errorShare === null ? [] : [`${shareText(errorShare)} failed`]),
     ];
@@ -128,7 +133,9 @@ function briefText({ served, pauseNs }: Clause, nounOf: NounOf): string {
   const failures = each(({ kind, errorShare }) => errorShare && `${shareText(errorShare)} of ${nounOf(kind)}`);
   const remarks = [
     ...(failures.length === 0 ? [] : [`${ALL_OF.format(failures)} failed`]),
-    ...each(({ kind, behindNs }) => (behindNs === null ? null : `${nounOf(kind)} ${behindText(kind, behindNs)}`)),
+    ...each(({ kind, behindNs, behindElsewhereNs }) =>
+      behindNs === null ? null : `${nounOf(kind)} ${behindText(kind, behindNs, behindElsewhereNs)}`,
+    ),
     ...each(({ kind, isViolated }) => (isViolated ? `some ${nounOf(kind)} stale, which is a violation` : null)),
   ];
   // Only a measured lack of outages shows that the service never broke off.
@@ -140,9 +147,17 @@ function pauseText(pauseNs: number | null): string {
   return pauseNs === null || pauseNs === 0 ? "" : `, pausing for up to ${formatDuration(pauseNs)}`;
 }
 
-function behindText(kind: ServiceKind, ns: number): string {
-  if (kind === "events") return `up to ${formatDuration(ns)} late`;
-  return ns === 0 ? "never stale" : `up to ${formatDuration(ns)} stale`;
+/** Keeps the aftermath of one fault from being taken for the effect of another. */
+function rejoiningText({ rejoining }: Clause): string {
+  const faults = new Set(rejoining.flatMap(({ after }) => after.split("+")));
+  const members = rejoining.map(({ member }) => member);
+  return members.length === 0 ? "" : `, just after ${ALL_OF.format(faults)} had hit ${ALL_OF.format(members)}`;
+}
+
+function behindText(kind: ServiceKind, ns: number, elsewhereNs: number | null = null): string {
+  const elsewhere = elsewhereNs === null ? "" : `, and ${formatDuration(elsewhereNs)} at another time`;
+  if (kind === "events") return `up to ${formatDuration(ns)} late${elsewhere}`;
+  return ns === 0 ? "never stale" : `up to ${formatDuration(ns)} stale${elsewhere}`;
 }
 
 function shareText(share: Spread): string {

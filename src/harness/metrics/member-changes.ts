@@ -1,0 +1,48 @@
+/** Finds the members that were not in the cluster, or not yet back in it, for all of an interval. */
+import { partitionPoint } from "../../base/partition-point.ts";
+import type { RunEvent } from "../model/events.ts";
+import type { NamedIntervalSummary } from "../model/samples.ts";
+import { type Interval, isHitIn, isWithin } from "./intervals.ts";
+import { REJOINING_NS } from "./splits.ts";
+
+type Changes = Pick<NamedIntervalSummary, "added" | "removed" | "rejoining">;
+
+/** Returns a function from the intervals of one name to their changes. `members` are those at the start of the run. */
+export function memberChangesOf(
+  members: readonly string[],
+  events: readonly RunEvent[],
+  intervals: readonly Interval[],
+): (own: readonly Interval[]) => Changes {
+  const changes = events.flatMap((event) =>
+    event.kind === "member-added" || event.kind === "member-removed" ? event : [],
+  );
+  const byMember = [...Map.groupBy(changes, ({ member }) => member).values()];
+  // A member that is replaced under its own name has load throughout, like one that restarts.
+  const additions = byMember.flatMap(([first]) => (first && !members.includes(first.member) ? first : []));
+  const removals = byMember.flatMap((all) => all.slice(-1).filter(({ kind }) => kind === "member-removed"));
+  const rejoiningIn = (interval: Interval): readonly (readonly [string, string])[] =>
+    intervals
+      .slice(
+        partitionPoint(intervals, ({ endNs }) => endNs + REJOINING_NS <= interval.startNs),
+        partitionPoint(intervals, ({ startNs }) => startNs < interval.startNs),
+      )
+      .flatMap((earlier) => {
+        const healed = earlier.faults.filter((fault) => !interval.faults.includes(fault));
+        const freed = members.filter((member) => isHitIn(earlier, member) && !isHitIn(interval, member));
+        return healed.length === 0 ? [] : freed.map((member) => [member, healed.join("+")] as const);
+      });
+  return (own) => {
+    const namesOf = (all: typeof changes, earlierNs: number): readonly string[] =>
+      all.flatMap(({ member, atNs }) =>
+        own.some(({ startNs, endNs }) => isWithin(atNs, { startNs: startNs - earlierNs, endNs })) ? member : [],
+      );
+    // The gap before a new member's first success may reach into the next interval.
+    const [added, removed] = [namesOf(additions, REJOINING_NS), namesOf(removals, 0)];
+    const rejoining = [...new Map(own.flatMap(rejoiningIn))].map(([member, after]) => ({ member, after }));
+    return {
+      ...(added.length > 0 && { added }),
+      ...(removed.length > 0 && { removed }),
+      ...(rejoining.length > 0 && { rejoining }),
+    };
+  };
+}
