@@ -151,7 +151,7 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
     ],
     limits: [
       "A latency threshold still fails if it is also missed without the requests that ran during a stall or in the backlog after a stall.",
-      `A throughput threshold still fails if at least ${percent(UNTHROTTLED_SHARE_MIN)} of the load ran without throttling, and the throughput of that part was below the minimum too. Time in which the members themselves used up the CPU quota counts as time without throttling. A hidden quota, or the share of a busy host, is taken to be the CPU that the run received.`,
+      `A throughput threshold still fails if at least ${percent(UNTHROTTLED_SHARE_MIN)} of the load ran without throttling, and the throughput of that part was below the minimum too. Time in which the members themselves used up the CPU quota counts as time without throttling. A hidden quota, or the share of a busy host, is taken to be the CPU that the run received. If the run reaches a quota on such a busy host, the members' share of what it received does not count.`,
       "A throughput threshold still fails if an open-loop phase schedules too few requests to reach the minimum.",
       "A throughput threshold still fails if the store rejects so many requests, for a reason other than overload, that it cannot reach the minimum.",
       "A throughput threshold still fails if the plan itself limits the CPU with `resources.cpus`.",

@@ -73,6 +73,8 @@ export class WaitMeter {
   /** The periods in which the host was crowded, and the latest windows of the current one. */
   readonly #crowded: { readonly frugal: Span[]; readonly greedy: Span[] } = { frugal: [], greedy: [] };
   #crowdedWindows: readonly CpuUse[] = [];
+  /** Whether a quota has held the run back at all while the host was crowded. */
+  #hasReachedQuotaInCrowd = false;
   /** The time in which the run reached the limit that faultline can see. */
   #atVisibleLimitSeconds = 0;
   #runQueueSeconds: ReadonlyMap<number, number> = new Map();
@@ -101,12 +103,14 @@ export class WaitMeter {
   /**
    * The periods in which the host withheld CPU that would have raised the throughput: a quota throttled the run, or
    * others crowded it out. On a crowded host, a run waits for a core instead of for its quota, so little throttling
-   * shows. Leaves out the periods in which the members used up what the run could have.
+   * shows. Leaves out the periods in which the members used up what the run could have. That is unknown on a crowded
+   * host with a quota, where even a correct store may take most of the little that the run receives.
    */
   get withheld(): readonly Span[] {
-    const ownWork = new SpanSet([...this.#ownWork.cpu, ...this.#crowded.greedy]);
-    const throttled = (this.#found.get("throttling") ?? []).flatMap((period) => ownWork.gapsIn(period));
-    return new SpanSet([...throttled, ...this.#crowded.frugal]).spans;
+    const { frugal, greedy } = this.#crowded;
+    const ownWork = new SpanSet(this.#ownWork.cpu);
+    const underQuota = [...(this.#found.get("throttling") ?? []), ...(this.#hasReachedQuotaInCrowd ? greedy : [])];
+    return new SpanSet([...underQuota.flatMap((period) => ownWork.gapsIn(period)), ...frugal]).spans;
   }
 
   /**
@@ -157,9 +161,11 @@ export class WaitMeter {
       );
 
     const [anyBefore, anyAfter] = [before.anyThrottledSeconds, after.anyThrottledSeconds];
+    const throttled = rate("throttledSeconds");
+    const anyThrottled = anyBefore === null || anyAfter === null ? null : (anyAfter - anyBefore) / seconds;
     const throttler = throttlerOf({
-      throttled: rate("throttledSeconds"),
-      anyThrottled: anyBefore === null || anyAfter === null ? null : (anyAfter - anyBefore) / seconds,
+      throttled,
+      anyThrottled,
       ownWait: rate("ownWaitSeconds"),
       idleShare: rate("idleSeconds") / counters.cpusetCores,
     });
@@ -169,7 +175,6 @@ export class WaitMeter {
     const use = { seconds, runSeconds, memberSeconds };
     const { isSaturated, isOwnWork } = this.#shortage(use, throttler);
     if (isSaturated) extend(this.#saturated, window);
-    if (isOwnWork) extend(this.#ownWork.cpu, window);
     if (rate("memberWrittenBytes") >= OWN_BYTES_PER_SECOND)
       extend(this.#ownWork.disk, { ...window, endNs: window.endNs + WRITEBACK_NS });
 
@@ -181,10 +186,14 @@ export class WaitMeter {
     if (waitsForNeighbours) add("cpu", "neighbours");
     if (rate("stolenSeconds") >= takenCoresMin) add("cpu", "steal");
     // A load generator that waits lowers the throughput too, and its wait is known from the first window on.
-    const isDelayed = waitsForNeighbours || rate("ownWaitSeconds") >= WAIT_SHARE_MIN;
+    const isDelayed = waitsForNeighbours || rate("ownWaitSeconds") >= WAIT_SHARE_MIN || throttler !== null;
     const takenCores = (isDelayed ? neighbourCores : 0) + rate("stolenSeconds");
-    if (takenCores >= CROWDED_SHARE_MIN * counters.cpusetCores) this.#addCrowded(window, use);
+    const isCrowded = takenCores >= CROWDED_SHARE_MIN * counters.cpusetCores;
+    if (isCrowded) this.#addCrowded(window, use);
     else this.#crowdedWindows = [];
+    this.#hasReachedQuotaInCrowd ||= isCrowded && (throttler !== null || throttled > 0 || (anyThrottled ?? 0) > 0);
+    // Only on a host with room does the CPU that the run received show the size of a hidden quota.
+    if (isOwnWork && !(isCrowded && throttler === "hidden")) extend(this.#ownWork.cpu, window);
     if (throttler !== null) add("cpu", "throttling");
     if (after.stoppedPids.some((pid) => before.stoppedPids.includes(pid))) add("cpu", "stop");
     // On saturated cores, a test sync is slow because its thread waits for one of them.

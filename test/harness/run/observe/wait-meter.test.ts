@@ -6,6 +6,7 @@ import { SpanSet } from "../../../../src/harness/metrics/span-set.ts";
 import { stallsText } from "../../../../src/harness/model/host-stalls.ts";
 import { WaitMeter } from "../../../../src/harness/run/observe/wait-meter.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
+import { FALLS_BEHIND, gated } from "../../metrics/simulated-store.ts";
 
 const QUIET = {
   members: 0.5,
@@ -15,6 +16,9 @@ const QUIET = {
   throttled: 0,
   /** Null on a kernel that does not count it. */
   anyThrottled: null,
+  /** The same as a counter, for throttling that varies. */
+  anyThrottledAt: undefined,
+  seconds: 2,
   harness: 0.2,
   ownWait: 0,
   /** CPU seconds that count for the members instead of faultline in the first second, and the reverse in the next. */
@@ -43,7 +47,8 @@ function meterOf(changes: Partial<typeof QUIET>): WaitMeter {
     memberSeconds: grown(host.members) + host.swing * (1 - Math.abs(grown(1) - 1)),
     stolenSeconds: grown(host.stolen),
     throttledSeconds: grown(host.throttled),
-    anyThrottledSeconds: host.anyThrottled === null ? null : grown(host.anyThrottled),
+    anyThrottledSeconds:
+      host.anyThrottledAt?.(grown(1)) ?? (host.anyThrottled === null ? null : grown(host.anyThrottled)),
     ownWaitSeconds: grown(host.ownWait),
     memberWrittenBytes: grown(host.written),
     stoppedPids: host.stoppedPids,
@@ -57,7 +62,7 @@ function meterOf(changes: Partial<typeof QUIET>): WaitMeter {
   };
   const { hasCpuLimit } = host;
   const meter = new WaitMeter({ clock, counters, hasCpuLimit, nowNs: () => grown(1e9), syncNs: () => host.syncNs });
-  clock.advance(2000);
+  clock.advance(1000 * host.seconds);
   meter.stop();
   assert.equal(clock.hasTimers, false);
   return meter;
@@ -174,7 +179,39 @@ test("a host that others crowd withholds CPU as a quota does, unless the members
   assert.equal(withheldSeconds({ ...crowded, others: 0.9 }), 0);
   const greedy = { ...crowded, members: 0.17, harness: 0.01 };
   assert.equal(withheldSeconds(greedy), 0);
-  assert.equal(withheldSeconds({ ...greedy, throttled: 0.6 }), 0.5);
+});
+
+/** The members take 85 % of the little that the run receives beside busy neighbours. */
+const SQUEEZED = { members: 0.17, harness: 0.03, others: 1.8, ownWait: 0.9 };
+
+test("a quota that is reached on a crowded host withholds CPU, whatever the members' share is", () => {
+  for (const quota of [{ anyThrottled: 1.6 }, { anyThrottled: 0.05 }, { throttled: 0.05, usableCores: 0.25 }])
+    assert.deepEqual(meterOf({ ...SQUEEZED, ...quota }).withheld, [ALL]);
+  // The kernel need not count the throttling as a wait for a core.
+  assert.deepEqual(meterOf({ ...SQUEEZED, anyThrottled: 1.6, ownWait: 0 }).withheld, [ALL]);
+  assert.equal(stallsOf({ ...SQUEEZED, anyThrottled: 1.6 }), THROTTLED);
+});
+
+test("waiver stalled-metric stops at a greedy store without both a crowd and a reached quota, or above a known quota", () => {
+  for (const change of [
+    { anyThrottled: 0 },
+    { anyThrottled: 1.6, others: 0.9 },
+    { throttled: 0.6, usableCores: 0.25, members: 0.2 },
+  ])
+    assert.deepEqual(meterOf({ ...SQUEEZED, ...change }).withheld, []);
+});
+
+test("a missed throughput is inconclusive if a crowded run reaches its hidden quota in only one window", () => {
+  const verdictAfter = (throttledSeconds: number, minimum: number): string => {
+    const anyThrottledAt = (seconds: number): number => (seconds > 10 ? throttledSeconds : 0);
+    const meter = meterOf({ ...SQUEEZED, anyThrottledAt, seconds: 30 });
+    const load = { starvation: meter.stalls([], new SpanSet([])), cpuWithheld: meter.withheld };
+    return gated({ ...FALLS_BEHIND, machine: { cores: 2 }, load }, `request.run.throughput > ${minimum}/s`).verdict;
+  };
+  assert.equal(verdictAfter(0.4, 270), "inconclusive");
+  assert.equal(verdictAfter(0, 270), "missed");
+  // The plan sends 300 requests a second.
+  assert.equal(verdictAfter(0.4, 301), "missed");
 });
 
 test("a stop counts only outside faults", () => {
