@@ -117,6 +117,8 @@ export type RunEvent = { readonly atNs: number } & (
     }
   /** The members' logs may hold a failure that was not recorded. */
   | { readonly kind: "log-unchecked"; readonly reason: string }
+  /** These processes of a helper role gave `failOnLog` nothing to search. Absent up to 0.10.0. */
+  | { readonly kind: "log-empty"; readonly role: string; readonly members: readonly string[] }
   /** An application's lines are no longer searched for the pattern of `key`, such as `leads.from`. */
   | { readonly kind: "pattern-timed-out"; readonly app: string; readonly key: string; readonly pattern: string }
   /** The member had not exited `afterNs` after a fault's stop signal, so faultline killed it. Absent up to 0.4.0. */

@@ -15,3 +15,7 @@ export function refusalText({ member, reason, uptimeNs }: Extract<RunEvent, { ki
   if (uptimeNs === undefined) return `${member} refused to start${signature}`;
   return `${member} started on damaged data, and crashed ${formatRoughDuration(uptimeNs)} later${signature}`;
 }
+
+export function emptyLogText({ role, members }: Extract<RunEvent, { kind: "log-empty" }>): string {
+  return `\`failOnLog\` had nothing to search for the role ${role}: ${members.join(", ")} wrote nothing to stdout or stderr`;
+}

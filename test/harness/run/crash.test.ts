@@ -4,9 +4,11 @@ import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
+import { evidenceOfLogs } from "../../../src/harness/checks/logs.ts";
 import type { MemberExit } from "../../../src/harness/cluster/cluster.ts";
 import { memberLogFile } from "../../../src/harness/cluster/paths.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
+import { PatternThread } from "../../../src/harness/patterns/thread.ts";
 import { Journal } from "../../../src/harness/run/journal.ts";
 import { launchMembers } from "../../../src/harness/run/launch/launch.ts";
 import type { Runtime } from "../../../src/harness/run/launch/model.ts";
@@ -77,5 +79,38 @@ test("a log whose copy has failed is a doubt", async (t) => {
   assert.deepEqual(
     journal.events.map(({ kind, reason }) => [kind, reason]),
     [["log-unchecked", "n1's log could not be copied (reset)"]],
+  );
+});
+
+test("an empty log is a doubt for the last role and for those with peers or an election, and else a warning", async (t) => {
+  const folder = temporaryDirectory(t);
+  const described = {
+    bucket: {},
+    primary: { hasLeader: true, hasLeaderProbe: true },
+    ring: { hasPeers: true },
+    elected: { hasLeader: true },
+    server: {},
+  };
+  const roles = new Map();
+  for (const [name, role] of Object.entries(described)) {
+    const members = [{ name: `${name}-n1`, pid: 7 }];
+    roles.set(name, { roles, members, spares: [], builds: { initial: { role } }, onStart() {}, onExit() {} });
+    mkdirSync(dirname(memberLogFile(folder, name)), { recursive: true });
+    writeFileSync(memberLogFile(folder, `${name}-n1`), "");
+  }
+  t.mock.method(PatternThread.prototype, "start", () => undefined);
+  t.mock.method(PatternThread.prototype, "search", async () => []);
+  const runtime = { builds, launch: async () => ({ cluster: roles.get("server") }) } as unknown as Runtime;
+  const journal = new Journal({ log() {}, status() {}, end() {} });
+  const plan = { target: { kind: "etcd" }, clients: {}, failOnLog: ["BUG"] } as Plan;
+  const { logs } = await launchMembers(runtime, plan, folder, new Prng(1), t.signal, journal);
+  await logs?.finish();
+  assert.deepEqual(
+    evidenceOfLogs("store", journal.events).map(({ kind, summary }) => [kind, ...summary.match(/\w+-n1/g)]),
+    [
+      ["inconclusive", "ring-n1", "elected-n1", "server-n1"],
+      ["warning", "bucket-n1"],
+      ["warning", "primary-n1"],
+    ],
   );
 });

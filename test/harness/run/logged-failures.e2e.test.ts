@@ -107,3 +107,24 @@ test("a store that is set to log only its errors passes with an empty log", asyn
   equal(code, 0, stdout + stderr);
   equal(readFileSync(join(out, readdirSync(out)[0], "logs", "n1.log"), "utf8"), "");
 });
+
+test("a silent helper role draws a warning, and its log is still searched once it says something", async () => {
+  const plan = write("plain", { seed: 1, phases: PHASES });
+  const runWith = async (name: string, script: string) => {
+    const listen =
+      'require("node:net").createServer((socket) => socket.destroy()).listen(process.argv[1], "127.0.0.1")';
+    const command = [process.execPath, "-e", `${listen}; ${script}`, "{client.port}"];
+    const helper = { name: "helper", count: 1, ready: "tcp", command };
+    const target = write(name, { failOnLog: ["^BUG"], roles: [helper, { name: "server", count: 1, command: SERVER }] });
+    const args = ["--target", target, "--out", join(FOLDER, name), "--json"];
+    const { code, stdout, stderr } = await faultline("run", plan, ...args);
+    const result = JSON.parse(stdout);
+    const { notes } = (result.verdict ?? result).outcome;
+    const warned = notes.filter(({ kind, summary }) => kind === "warning" && summary.includes("helper-n1"));
+    return { result: [code, warned.length], output: stdout + stderr };
+  };
+  const silent = await runWith("silent-helper", "");
+  deepEqual(silent.result, [0, 1], silent.output);
+  const failing = await runWith("failing-helper", 'console.log("BUG")');
+  deepEqual(failing.result, [1, 0], failing.output);
+});

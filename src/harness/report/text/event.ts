@@ -4,7 +4,7 @@ import { adminFailureText } from "../../model/admin.ts";
 import { slowPatternText } from "../../model/doubts.ts";
 
 import type { RunEvent } from "../../model/events.ts";
-import { loggedText, refusalText, stopTimeoutText } from "../../model/exit-texts.ts";
+import { emptyLogText, loggedText, refusalText, stopTimeoutText } from "../../model/exit-texts.ts";
 import { formatCounts, formatDuration, formatFaultMetric, formatRoughDuration, plural } from "../../model/format.ts";
 import { mismatchText } from "../../model/metadata.ts";
 import type { RestoreCost } from "../../model/restore.ts";
@@ -52,6 +52,8 @@ export function eventText(event: RunEvent): string {
         : `the health endpoint of ${event.mismatches.map(({ member }) => member).join(", ")} disagrees with the reads`;
     case "log-unchecked":
       return `the logs are not checked in full: ${event.reason}`;
+    case "log-empty":
+      return emptyLogText(event);
     case "pattern-timed-out":
       return slowPatternText(event);
     case "leases-revoked":

@@ -1,6 +1,7 @@
 /** Completes the verdict of a run's checks with what its metrics show: warnings and thresholds. */
 
 import { RECOVERY_ELECTIONS } from "../../checks/liveness/liveness.ts";
+import { emptyLogWarnings } from "../../checks/logs.ts";
 import { amendVerdict } from "../../checks/verdict.ts";
 import { measuredIntervals } from "../../metrics/intervals.ts";
 import { metricsOf } from "../../metrics/metrics.ts";
@@ -59,6 +60,7 @@ export function withMetrics(checked: Verdict, run: MeasuredRun, measured: Sample
       ...quorumlessReadWarnings(samples),
       ...topologyWarnings(samples),
       ...faultWarnings(events),
+      ...emptyLogWarnings(events),
       ...missWarnings(plan, samples, events),
       ...(run.isUnfinished ? [] : relistWarnings(plan, samples, events)),
       ...unansweredListWarnings(plan, samples, events),

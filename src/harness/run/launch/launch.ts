@@ -7,7 +7,7 @@ import type { TlsOptions } from "../../../env/node/streams-tls.ts";
 import type { StreamNetwork } from "../../../env/streams.ts";
 import type { AppDeployment } from "../../apps/runtimes/applications.ts";
 import { networkOf } from "../../cluster/client.ts";
-import { allProcessNames, type Cluster, type LaunchedCluster } from "../../cluster/cluster.ts";
+import { allMemberNames, allProcessNames, type Cluster, type LaunchedCluster } from "../../cluster/cluster.ts";
 import { connectDisposable } from "../../cluster/commanded-cluster.ts";
 import { connectEndpoints } from "../../cluster/external-cluster.ts";
 import { memberLogFile } from "../../cluster/paths.ts";
@@ -18,6 +18,7 @@ import { type BuildIdentity, labelWithOrigin } from "../../model/build.ts";
 import type { MeasuredRoundTrip } from "../../model/delays.ts";
 import { plural } from "../../model/format.ts";
 import { isDeclaredDisposable, isExternal, type Plan } from "../../model/plan.ts";
+import { hasStatusLeader } from "../../model/roles.ts";
 import type { MachineEnvironment } from "../../model/samples.ts";
 import { securityLabels } from "../../model/security.ts";
 import { PatternThread } from "../../patterns/thread.ts";
@@ -129,11 +130,21 @@ function watchLogs(
   const { logsOnlyProblems } = effectiveSettings(plan);
   const patterns = logPatternsOf(plan);
   if (patterns.length > 0) thread.start();
-  const logs = new LogWatch({ files, whyIncomplete, patterns, thread, logsOnlyProblems, nowNs, record });
+  const helpers = helpersOf(cluster);
+  const logs = new LogWatch({ files, whyIncomplete, patterns, thread, logsOnlyProblems, helpers, nowNs, record });
   for (const role of cluster.roles?.values() ?? [cluster])
     for (const { name, pid } of role.members) if (pid !== null) logs.expectLog(name);
   cluster.onStart((member) => logs.expectLog(member));
   return logs;
+}
+
+/** The role of each process that neither serves the clients, nor has peers or an election that Status shows. */
+function helpersOf(serving: LaunchedCluster): ReadonlyMap<string, string> {
+  const helpers = [...(serving.roles ?? [])].filter(([, cluster]) => {
+    const { role } = cluster.builds.initial;
+    return cluster !== serving && role !== undefined && !role.hasPeers && !hasStatusLeader(role);
+  });
+  return new Map(helpers.flatMap(([role, cluster]) => allMemberNames(cluster).map((name) => [name, role] as const)));
 }
 
 function recordMembers(cluster: LaunchedCluster, folder: string, journal: Journal): void {

@@ -33,6 +33,8 @@ interface LogWatchOptions {
   readonly thread: Pick<PatternThread, "search">;
   /** Whether the store is set to log only its problems, so that an empty log shows that it had none. */
   readonly logsOnlyProblems?: boolean;
+  /** The role of each process that may have nothing to say while all is well. Default: none may. */
+  readonly helpers?: ReadonlyMap<string, string>;
   readonly nowNs: () => number;
   readonly record: (event: RunEvent) => void;
 }
@@ -93,13 +95,18 @@ export class LogWatch {
       if (reason !== null) this.#doubt(`${log.member}'s log could not be copied (${reason})`);
     }
     for (const reason of misreadEscapes(this.#options.patterns)) this.#doubt(reason);
-    this.#doubtEmptyLogs();
+    this.#reportEmptyLogs();
   }
 
   /** A store with an empty log may log to a file, which is not searched. */
-  #doubtEmptyLogs(): void {
-    const silent = this.#logs.filter((log) => log.isExpected && log.isEmpty).map(({ member }) => member);
-    if (silent.length === 0 || this.#options.patterns.length === 0 || this.#options.logsOnlyProblems) return;
+  #reportEmptyLogs(): void {
+    const { patterns, logsOnlyProblems, helpers, nowNs, record } = this.#options;
+    if (patterns.length === 0) return;
+    const empty = this.#logs.filter((log) => log.isExpected && log.isEmpty).map(({ member }) => member);
+    for (const [role, members] of Map.groupBy(empty, (member) => helpers?.get(member)))
+      if (role !== undefined) record({ atNs: nowNs(), kind: "log-empty", role, members });
+    const silent = empty.filter((member) => !helpers?.has(member));
+    if (silent.length === 0 || logsOnlyProblems) return;
     this.#doubt(
       `\`failOnLog\` had nothing to search for ${silent.join(", ")}: make the store log to stdout or stderr, at least one line`,
     );

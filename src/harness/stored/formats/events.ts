@@ -64,6 +64,7 @@ export const EVENT: Format<StoredEvent> = format(
     }),
     ofMember.extend({ kind: z.literal("failure-logged"), signature: text, lines: texts }),
     event.extend({ kind: z.literal("log-unchecked"), reason: text }),
+    event.extend({ kind: z.literal("log-empty"), role: text, members: texts }),
     event.extend({ kind: z.literal("pattern-timed-out"), app: text, key: text, pattern: text }),
     event.extend({ kind: z.literal("log-warning"), text }),
     ofMember.extend({ kind: z.literal("stop-timed-out"), afterNs: number }),
