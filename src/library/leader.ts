@@ -3,6 +3,7 @@
 import { pollUntil } from "../env/poll.ts";
 import type { Cluster } from "../harness/cluster/cluster.ts";
 import { pollingForElection } from "../harness/faults/members/leaders.ts";
+import { lossOfSignal } from "../harness/faults/members/lost.ts";
 import { formatRoughDuration } from "../harness/model/format.ts";
 import { RunError } from "../harness/run/error.ts";
 
@@ -10,7 +11,7 @@ const WAIT_ELECTIONS = 10;
 
 /**
  * All members go on naming an isolated leader until they elect another, so the leader must serve a linearizable read.
- * Rejects with `RunError` if none does in time, or once `stopped` has aborted.
+ * Rejects with `RunError` if none does in time, or once `stopped` has aborted, as a `QuorumWatch` may make it.
  */
 export async function provenLeader(
   cluster: Pick<Cluster, "leader" | "servesLinearizable">,
@@ -31,6 +32,8 @@ export async function provenLeader(
   const timeoutMs = Math.max(polling.timeoutMs, WAIT_ELECTIONS * electionTimeoutMs);
   const leader = stopped.aborted ? null : await pollUntil(attempt, { ...polling, timeoutMs });
   if (leader !== null) return leader;
+  const loss = lossOfSignal(stopped);
+  if (loss !== null) throw new RunError(`there is no leader: ${loss.message}`, "gate");
   if (stopped.aborted) throw new RunError("the cluster has been stopped", "usage");
   throw new RunError(`no leader has reached a quorum in ${formatRoughDuration(timeoutMs * 1e6)}`, "environment");
 }

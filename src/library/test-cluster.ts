@@ -2,6 +2,7 @@
 
 import { assert } from "../base/assert.ts";
 import { instanceNames } from "../harness/apps/model/app.ts";
+import { QuorumWatch } from "../harness/faults/members/lost.ts";
 import { formatCount } from "../harness/model/format.ts";
 import { PlanError } from "../harness/plan/error.ts";
 import type { HeldCluster, StoppedCluster } from "./hold.ts";
@@ -116,7 +117,9 @@ export function testCluster({ held, clients, electionTimeoutMs, hasReport, plan 
     folder,
     async leader() {
       requireRealTimers("leader");
-      return await provenLeader(cluster, electionTimeoutMs, held.released);
+      const quorum = new QuorumWatch(cluster);
+      const stopped = AbortSignal.any([held.released, quorum.signal]);
+      return await provenLeader(cluster, electionTimeoutMs, stopped).finally(() => quorum.stop());
     },
     inject: (fault) => faults.inject("inject", fault as object),
     partition: (member) => faults.inject("partition", { partition: { isolate: member } }),

@@ -119,11 +119,6 @@ export function lastingMemberNames({
   return members.map(({ name }) => name).filter((member) => !spares.some(({ name }) => name === member));
 }
 
-/** Whether a majority of the members has not crashed. */
-export function mayHaveQuorum(members: readonly Pick<ClusterMember, "hasCrashed">[]): boolean {
-  return members.filter(({ hasCrashed }) => !hasCrashed).length > members.length / 2;
-}
-
 /** A running cluster, launched or external. Its queries bypass the proxies, so network faults do not block them. */
 export interface Cluster {
   /** The current members, to which this interface's queries are sent. */

@@ -155,9 +155,9 @@ export class FaultController {
     if (planned.until === undefined) await sleep(durationMs, until);
     else if (planned.until === NEEDS_SNAPSHOT) await injection.lastUntil(leaveBehind);
     else if (planned.until === LEASE_EXPIRED)
-      await injection.lastUntil(async (instances, { apps }) => {
+      await injection.lastUntil(async (instances, { apps, interrupted }) => {
         assert(apps !== undefined, "a validated plan has the applications that its faults name", { name });
-        await apps.outlastLease(planned.fault["app"] as string, instances, sinceNs, signal);
+        await apps.outlastLease(planned.fault["app"] as string, instances, sinceNs, interrupted);
       });
     else await injection.lastUntil(() => this.#fired(planned.until as string, durationMs, until));
     const result = await injection.end(over);

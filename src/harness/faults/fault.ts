@@ -89,7 +89,10 @@ export interface FaultContext {
   readonly triggerMember?: string | undefined;
   /** How long the fault is planned to last. */
   readonly durationMs: number;
-  /** Aborted when the run is interrupted. From then on the fault only needs to be undone. */
+  /**
+   * Aborted when the run is interrupted, or when a crash has cost the store its quorum for good. From then on the fault
+   * only needs to be undone.
+   */
   readonly interrupted: AbortSignal;
   readonly cluster: LaunchedCluster;
   /** The plan's sites, whose round-trip times the links already have. Absent if it has none. */

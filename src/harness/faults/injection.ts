@@ -11,6 +11,7 @@ import type { PlannedFault, ProxyChoice } from "../model/plan.ts";
 import { type ActiveFault, type FaultContext, type FaultKind, type RestoreListener, UnverifiedError } from "./fault.ts";
 import { ImpactMeter, type LoadProgressSource } from "./impact.ts";
 import { MaintenanceCalls } from "./maintenance-calls.ts";
+import { LostError, lossOfSignal, QuorumWatch } from "./members/lost.ts";
 import { consequenceOn } from "./promised.ts";
 import { requireNoStuckMember } from "./stuck-members.ts";
 import { UndoList } from "./undo.ts";
@@ -82,7 +83,10 @@ export class Injection {
   readonly #options: InjectionOptions;
   readonly #fault: string;
   readonly #interrupted: AbortSignal;
+  readonly #quorum: QuorumWatch;
   readonly #undoSteps = new UndoList();
+  /** The failures of the undo steps that have run early, because the fault was given up. */
+  #earlyFailures: readonly string[] = [];
   readonly #metrics = new Map<string, FaultMetric>();
   readonly #ended = new AbortController();
   readonly #calls: MaintenanceCalls;
@@ -101,6 +105,7 @@ export class Injection {
     this.#options = options;
     this.#fault = fault;
     this.#interrupted = interrupted;
+    this.#quorum = new QuorumWatch(options.cluster);
     this.#calls = new MaintenanceCalls({ ...options, fault, clock: nodeClock });
     this.#beganNs = options.nowNs();
   }
@@ -125,9 +130,7 @@ export class Injection {
   /** Waits for `condition`, unless injecting failed. If it rejects, the fault is unverified. */
   async lastUntil(condition: (members: readonly string[], context: FaultContext) => Promise<void>): Promise<void> {
     if (this.#effect === null || this.#context === null) return;
-    await condition(this.#effect.members, this.#context).catch((error: unknown) => {
-      this.#unmet = unverifiedBy(error, "no-effect");
-    });
+    this.#unmet = await this.#outcomeOf(condition(this.#effect.members, this.#context));
   }
 
   /** Tells the fault that its time is over, and resolves when it has taken its last step. It is not healed yet. */
@@ -148,7 +151,7 @@ export class Injection {
     if (unverified !== null && !isInterrupted)
       record({ atNs: nowNs(), kind: "fault-unproven", fault, ...unverified, ...attempt });
     const sinceNs = nowNs();
-    const failures = await this.#undoSteps.run();
+    const failures = [...this.#earlyFailures, ...(await this.#undoSteps.run())];
     this.#calls.end();
     const healed = failures.length === 0;
     if (!healed) record({ atNs: nowNs(), kind: "fault-unhealed", fault, reason: failures.join("; ") });
@@ -156,9 +159,10 @@ export class Injection {
       const silenceMs = this.#effect.silenceMs?.();
       const silence = silenceMs !== undefined && { silenceNs: Math.round(silenceMs * 1e6) };
       record({ atNs: nowNs(), kind: "fault-healed", fault, sinceNs, ...silence });
-      if (!isInterrupted) await this.#effect.afterHeal?.();
+      if (!isInterrupted && !this.#quorum.signal.aborted) await this.#effect.afterHeal?.();
     }
-    const impact = (await this.#impact?.end(loadOver)) ?? [];
+    const impact = (await this.#impact?.end(AbortSignal.any([loadOver, this.#quorum.signal]))) ?? [];
+    this.#quorum.stop();
     const electedNs = this.#impact === null ? null : (this.#options.newLeaderAfterNs?.(fault) ?? null);
     if (electedNs !== null)
       this.#metrics.set(NEW_LEADER_METRIC, { name: NEW_LEADER_METRIC, value: electedNs, unit: "ns" });
@@ -203,7 +207,7 @@ export class Injection {
         putLarge,
         storeSettings: this.#options.storeSettings,
         accountFor: this.#options.accountFor,
-        interrupted: this.#interrupted,
+        interrupted: AbortSignal.any([this.#interrupted, this.#quorum.signal]),
         restoreListener: this.#options.restoreListener,
         mayBeDisturbed: () => this.#options.isOnDemand === true || (this.#options.hasOtherFault?.(name) ?? true),
         record: this.#options.recordCustom ?? (() => undefined),
@@ -245,18 +249,39 @@ export class Injection {
       this.#effect = await kind.inject(fault, this.#context);
     } catch (error) {
       const { cause, reason } = unverifiedBy(error, "not-injected");
-      this.#verified = { cause, reason: `it could not be injected: ${reason}` };
+      const loss = this.#lossBehind(error);
+      this.#verified = {
+        cause: loss === null ? cause : "not-injected",
+        reason: `it could not be injected: ${loss?.message ?? reason}`,
+      };
       return;
     }
     atNs ??= this.#announce();
     this.#recordInjection(kind, this.#effect, atNs);
-    const { signal } = this.#ended;
-    this.#sustained =
-      this.#effect.sustain?.(signal).then(
-        () => null,
-        (error) => unverifiedBy(error, "no-effect"),
-      ) ?? this.#sustained;
+    const steps = this.#effect.sustain?.(this.#ended.signal);
+    if (steps !== undefined) this.#sustained = this.#outcomeOf(steps, () => this.#undoEarly());
     void this.#verify(this.#effect);
+  }
+
+  /** Null if `work` has succeeded. Work that the loss of the quorum ends may resolve, as it does at an interrupt. */
+  async #outcomeOf(work: Promise<void>, onGivenUp?: () => Promise<void>): Promise<Unverified | null> {
+    const failure = await work.then(
+      () => null,
+      (error: unknown) => ({ error }),
+    );
+    const loss = this.#lossBehind(failure?.error);
+    if (loss === null) return failure && unverifiedBy(failure.error, "no-effect");
+    await onGivenUp?.();
+    return loss.unverified;
+  }
+
+  #lossBehind(error: unknown): LostError | null {
+    return error instanceof LostError ? error : lossOfSignal(this.#quorum.signal);
+  }
+
+  /** Other faults may be waiting for the members or the locks that this one holds, and the load for those faults. */
+  async #undoEarly(): Promise<void> {
+    this.#earlyFailures = await this.#undoSteps.run();
   }
 
   /** Returns the time at which the fault begins, which is now. */

@@ -1,5 +1,6 @@
 /** The undo steps of one fault, run with retries. */
 import { setTimeout as delay } from "node:timers/promises";
+import { LostError } from "./members/lost.ts";
 
 const ATTEMPTS = 5;
 const RETRY_MS = 200;
@@ -34,7 +35,7 @@ async function attempt(step: () => Promise<void>): Promise<string | null> {
       await step();
       return null;
     } catch (error) {
-      if (attempts === ATTEMPTS || performance.now() > untilMs)
+      if (attempts === ATTEMPTS || error instanceof LostError || performance.now() > untilMs)
         return error instanceof Error ? error.message : String(error);
       await delay(RETRY_MS);
     }

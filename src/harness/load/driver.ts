@@ -333,6 +333,7 @@ export class LoadDriver {
     const { plan, workloads, leader = async () => null } = this.#options;
     await this.#workloads.open(plan, workloads, () => ({
       ...this.#options,
+      signal: this.#options.workloadSignal ?? this.#options.signal,
       members: this.roster.endpoints,
       network: this.roster.network,
       resolve: this.roster.resolve,

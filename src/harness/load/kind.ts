@@ -104,8 +104,10 @@ export interface WorkloadContext {
   readonly deadlineMs: number;
   /** @internal The planned length of all phases together. */
   readonly plannedMs: number;
-  /** Aborted when the run is interrupted. */
+  /** Aborted when the run is interrupted, and after the last phase if a crash has cost the store its quorum. */
   readonly signal: AbortSignal;
+  /** @internal Whether the member is down for good after a crash. Default: none is. */
+  readonly isLost?: ((member: string) => boolean) | undefined;
   /** The credentials of an ordinary client, and of root. Absent if authentication is off. */
   readonly login?: Login | undefined;
   readonly operator?: Login | undefined;

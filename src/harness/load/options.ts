@@ -48,6 +48,10 @@ export interface LoadOptions extends LimitOptions {
   readonly prng: Prng;
   /** Stops the load: no new operation starts, and those in flight finish by their deadline. */
   readonly signal: AbortSignal;
+  /** Takes the place of `signal` for the workloads, whose last steps may have to end sooner. */
+  readonly workloadSignal?: AbortSignal;
+  /** Whether the member is down for good after a crash. Default: none is. */
+  readonly isLost?: (member: string) => boolean;
   /** Receives `phase-started`, `phase-ended` and the workloads' events as they happen. */
   readonly onEvent: (event: RunEvent) => void;
   /** Returns the current leader, or null if none is known. Default: always null. */

@@ -28,7 +28,7 @@ async function drawsOf(heal: () => number, record = (_event) => {}): Promise<rea
     });
     return { members: [], description: "" };
   };
-  const options = { kinds: [{ name: "pause", inject }], cluster: {}, seed: 1, nowNs: () => nowNs, record };
+  const options = { kinds: [{ name: "pause", inject }], cluster: { members: [] }, seed: 1, nowNs: () => nowNs, record };
   // Timers fire in the order of their deadlines, so this many turns outlast the faults on a host of any speed.
   const load = async (): Promise<void> => {
     for (let turn = 0; turn < 30; turn++) await new Promise((resolve) => setTimeout(resolve, 3));

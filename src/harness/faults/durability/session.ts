@@ -19,6 +19,7 @@ import { type AdminCall, AdminSender } from "../admin/sender.ts";
 import type { FaultContext } from "../fault.ts";
 import { shuffled } from "../members/choose.ts";
 import { compareHashes } from "../members/hashes.ts";
+import { requireMembers } from "../members/lost.ts";
 import { BRIEFLY, isTaskFailure, Operator, TaskError, UNUSED_KEY } from "../members/operator.ts";
 import { restartAfter } from "../members/rolling.ts";
 import { ExpectedState } from "./state.ts";
@@ -122,8 +123,10 @@ export class ChangeSession {
     return this.#until(`the cluster accepted no ${method}`, async () => {
       const leader = await this.#operator.leader();
       return await this.#sender.send(leader, method, call).catch((error: Error) => {
-        if (classifyError(error.message) === "unhealthy-cluster") return null;
-        throw new TaskError(`${method} failed: ${error.message}`);
+        if (classifyError(error.message) !== "unhealthy-cluster")
+          throw new TaskError(`${method} failed: ${error.message}`);
+        requireMembers(this.context.cluster, lastingMemberNames(this.context.cluster));
+        return null;
       });
     });
   }
@@ -144,12 +147,13 @@ export class ChangeSession {
     // Use a separate PRNG: forking the fault's would change which members a given seed restarts.
     const client = clientOf([directClientEndpoint], { tls: cluster.tls, prng: namedPrng(0, learner), pinned: true });
     try {
-      await this.#until(`the learner ${learner} did not respond`, () =>
-        client.kv.range({ key: UNUSED_KEY, serializable: true }, BRIEFLY).then(
+      await this.#until(`the learner ${learner} did not respond`, () => {
+        requireMembers(cluster, [learner]);
+        return client.kv.range({ key: UNUSED_KEY, serializable: true }, BRIEFLY).then(
           () => true,
           (error: unknown) => error instanceof GrpcError && !isTransient(error),
-        ),
-      );
+        );
+      });
     } finally {
       client.close();
     }
@@ -191,6 +195,7 @@ export class ChangeSession {
   async #applyEntries(member: string, count: number): Promise<void> {
     let left = count;
     await this.#until(`${member} served too few writes`, async () => {
+      requireMembers(this.context.cluster, [member]);
       const served = await Promise.all(Array.from({ length: left }, () => this.#sender.servesWrite(member)));
       left -= served.filter(Boolean).length;
       return left === 0;
@@ -199,6 +204,7 @@ export class ChangeSession {
 
   async #makeLeader(member: string): Promise<void> {
     await this.#until(`${member} did not become the leader`, async () => {
+      requireMembers(this.context.cluster, [member]);
       const leader = await this.#operator.leader();
       if (leader !== member) await this.#maintenance.moveLeader(leader, member).catch(nullIfTaskFailure);
       return leader === member;

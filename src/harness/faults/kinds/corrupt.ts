@@ -13,6 +13,7 @@ import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault, FaultContext } from "../fault.ts";
 import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
 import { isDown, keepDown, markRefusing, waitUntilStarted } from "../members/down.ts";
+import { requireMembers } from "../members/lost.ts";
 
 /**
  * The members' `--snapshot-count`. By default Go etcd writes its first `.snap` file after 10,000 entries, which a short
@@ -97,6 +98,10 @@ export const CORRUPT: BuiltInFault<Corrupt> = {
 /** Whether the other members have applied everything committed so far, which a linearizable read from each proves. */
 async function othersAreCurrent(member: string, { cluster }: FaultContext): Promise<boolean> {
   const others = cluster.members.filter(({ name }) => name !== member);
+  requireMembers(
+    cluster,
+    others.map(({ name }) => name),
+  );
   const serving = await Promise.all(others.map(({ name }) => cluster.servesLinearizable(name, SERVES_TIMEOUT_MS)));
   return serving.every((serves) => serves);
 }

@@ -15,6 +15,7 @@ import { keepDown, waitUntilStarted } from "../members/down.ts";
 import { choosePoint, mayHaveDefragGate, whyUnreachable } from "../members/failpoint-reach.ts";
 import { TRIGGERS, type Trigger, type TriggerContext } from "../members/failpoint-triggers.ts";
 import { COMMON_POINTS, FAILPOINTS, NON_BLOCKING_POINTS, POINT_NAMES, type PointName } from "../members/failpoints.ts";
+import { isLost, LostError } from "../members/lost.ts";
 import { Operator } from "../members/operator.ts";
 import { mergeFlags } from "../members/requirements.ts";
 
@@ -186,7 +187,7 @@ async function sleep(point: PointName, sleepMs: number, context: Context, ended:
 
 /**
  * Arms the point and pulls its trigger until `hasFired`, and resolves with null. Resolves with the reason if the
- * fault's time ran out first.
+ * fault's time ran out first, or if a crash rules it out.
  */
 async function fire(
   point: PointName,
@@ -194,10 +195,11 @@ async function fire(
   ended: AbortSignal,
   hasFired: () => Promise<boolean>,
 ): Promise<string | null> {
-  const { member, failpoint, interrupted, untilMs } = context;
+  const { cluster, member, failpoint, interrupted, untilMs } = context;
   const { pull, waitMs, attemptsMin = 1 } = triggerOf(point);
   const polling = { clock: nodeClock, intervalMs: POLL_INTERVAL_MS, timeoutMs: waitMs, signal: interrupted };
   let obstacle = "";
+  let isHopeless = false;
   for (let attempt = 0; !interrupted.aborted && (attempt < attemptsMin || !ended.aborted); attempt++) {
     try {
       // Another fault may have restarted the member, which disarms it.
@@ -206,9 +208,10 @@ async function fire(
       obstacle = "";
     } catch (error) {
       obstacle = `: ${(error as Error).message}`;
+      isHopeless = error instanceof LostError;
     }
     if ((await pollUntil(hasFired, polling)) !== null) return null;
-    if (performance.now() >= untilMs) break;
+    if (performance.now() >= untilMs || isHopeless || (ended.aborted && isLost(cluster, member))) break;
   }
   return `${point} did not fire on ${member}${obstacle}`;
 }

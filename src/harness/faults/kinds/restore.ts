@@ -7,7 +7,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { assert } from "../../../base/assert.ts";
 import { withTimeout } from "../../../base/with-timeout.ts";
-import { type DisasterRecovery, LaunchError } from "../../cluster/cluster.ts";
+import { type DisasterRecovery, LaunchError, lastingMemberNames } from "../../cluster/cluster.ts";
 import { OUTAGE } from "../../model/consequence.ts";
 import { asksForEpochs, type MemberChoice, type Plan } from "../../model/plan.ts";
 import { durationOrZero } from "../../plan/duration.ts";
@@ -15,6 +15,7 @@ import type { ValidationError } from "../../plan/text.ts";
 import { Maintenance } from "../admin/maintenance.ts";
 import type { BuiltInFault, FaultContext } from "../fault.ts";
 import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
+import { leaveDown, requireMembers } from "../members/lost.ts";
 import { Membership } from "../members/membership.ts";
 import { Operator } from "../members/operator.ts";
 import { effectiveBump, pagesAt, RESTORE_CALL, restoredRevisions } from "../members/restored-state.ts";
@@ -100,6 +101,7 @@ export const RESTORE: BuiltInFault<RestoreSettings> = {
       description: `the cluster is lost, and restored from ${from === "backup" ? backup : source}`,
       async sustain() {
         await (from === "backup" ? recovery.fromBackup() : recovery.fromMember());
+        requireMembers(context.cluster, lastingMemberNames(context.cluster));
         await context.restoreListener?.reconnected();
       },
     };
@@ -250,6 +252,7 @@ class Recovery {
       if (error instanceof LaunchError && !interrupted.aborted) restoreListener?.broke(error.message);
       // No second history has begun, so a response of the new cluster would be taken for one of the old.
       await this.#kill(this.#members);
+      for (const member of this.#members) leaveDown(cluster, member);
       throw error;
     }
     await this.#clients.lift();

@@ -6,6 +6,7 @@ import { RECEIVING_SNAPSHOT, SENDING_SNAPSHOT } from "../../model/activities.ts"
 import type { Activity } from "../../plan/ranges.ts";
 import { CATCHUP_ENTRIES_FLAG } from "../../targets/command-line.ts";
 import type { FaultContext } from "../fault.ts";
+import { requireQuorum, throwIfGivenUp } from "./lost.ts";
 import { Operator } from "./operator.ts";
 import type { FlagNumbers } from "./requirements.ts";
 
@@ -57,16 +58,19 @@ export async function leaveBehind(members: readonly string[], context: FaultCont
 
 /**
  * Appends transactions that change nothing, so that the checks still know every revision, through those of `members`
- * that serve. Resolves with their number. Rejects if `performance.now()` passes `untilMs` first, or if none succeeds
- * for `stallMs`.
+ * that serve. Resolves with their number. Rejects if `performance.now()` passes `untilMs` first, if none succeeds for
+ * `stallMs`, or if a crash leaves them no quorum.
  */
 export async function appendEntries(
   operator: Operator,
   members: readonly string[],
   behind: number,
   { untilMs, stallMs = Infinity }: { readonly untilMs: number; readonly stallMs?: number },
-  { interrupted }: FaultContext,
+  context: FaultContext,
 ): Promise<number> {
+  const { cluster, interrupted } = context;
+  const away = lastingMemberNames(cluster).filter((name) => !members.includes(name));
+  requireQuorum(cluster, away);
   const rotation = operator.rotation("quorum", () => members);
   let written = 0;
   let lastMs = performance.now();
@@ -83,10 +87,12 @@ export async function appendEntries(
         lastMs = performance.now();
       } catch (error) {
         reason = (error as Error).message;
+        requireQuorum(cluster, away);
         serving = await rotation.serving();
       }
     }
   };
   await Promise.all(Array.from({ length: WRITERS }, write));
+  throwIfGivenUp(context);
   return written;
 }

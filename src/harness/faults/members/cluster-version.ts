@@ -8,6 +8,7 @@ import { clientOf } from "../../cluster/client.ts";
 import { lastingMemberNames, memberOf } from "../../cluster/cluster.ts";
 import type { FaultContext } from "../fault.ts";
 import { isHeld } from "../holds.ts";
+import { requireMembers } from "./lost.ts";
 import { sparingIfLeaving } from "./operator.ts";
 import { DOWNGRADES_FROM } from "./upgrades.ts";
 
@@ -107,9 +108,11 @@ async function untilAll(conditions: readonly Condition[], failure: string, conte
     for (const condition of conditions) {
       let missing: string | null = null;
       const holds = async (): Promise<boolean> => {
-        const crashed = cluster.members.find(({ hasCrashed }) => hasCrashed);
-        if (crashed !== undefined)
-          throw new Error(`${crashed.name} has crashed, so the cluster's version cannot change`);
+        // The cluster's version changes only once every member has reported its own.
+        requireMembers(
+          cluster,
+          cluster.members.map(({ name }) => name),
+        );
         missing = await condition(clientAt).catch((error: Error) => error.message);
         return missing === null || interrupted.aborted;
       };

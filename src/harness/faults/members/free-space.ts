@@ -6,6 +6,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import { AlarmAction, AlarmType } from "../../../proto/gen/etcdserverpb.ts";
+import type { ClusterMember } from "../../cluster/cluster.ts";
 import { ADMIN_ATTEMPTS } from "../../model/admin.ts";
 import { hasNoSpaceAlarm, isCompacted } from "../../model/etcd-errors.ts";
 import { formatBytes } from "../../model/format.ts";
@@ -16,6 +17,7 @@ import type { FaultContext } from "../fault.ts";
 import { isDown, staysDown } from "./down.ts";
 import { compareHashes } from "./hashes.ts";
 import { votersOf } from "./learners.ts";
+import { isLost, throwIfGivenUp } from "./lost.ts";
 import { BRIEFLY, isTaskFailure, type Operator, TaskError } from "./operator.ts";
 import { anySucceeds } from "./rotation.ts";
 
@@ -78,8 +80,12 @@ export class QuotaRecovery {
 
   /** The voters that are expected to serve. */
   #members(): readonly string[] {
+    return votersOf(this.#context.cluster).flatMap((member) => (this.#isGone(member) ? [] : member.name));
+  }
+
+  #isGone(member: ClusterMember): boolean {
     const { cluster } = this.#context;
-    return votersOf(cluster).flatMap((member) => (staysDown(cluster, member) ? [] : member.name));
+    return staysDown(cluster, member) || isLost(cluster, member.name);
   }
 
   /**
@@ -93,7 +99,7 @@ export class QuotaRecovery {
     const options = interrupted.aborted ? BRIEFLY : { timeoutMs: requestTimeoutMsOf(storeSettings) };
     const served = await Promise.all(members.map((member) => this.#sender.servesWrite(member, options)));
     const voters = votersOf(cluster).map(({ name }) => name);
-    const learners = cluster.members.filter((one) => !voters.includes(one.name) && !staysDown(cluster, one));
+    const learners = cluster.members.filter((one) => !voters.includes(one.name) && !this.#isGone(one));
     return [...members.filter((_, index) => !served[index]), ...learners.map(({ name }) => name)];
   }
 
@@ -102,6 +108,7 @@ export class QuotaRecovery {
     const hasLostQuorum = (): boolean => 2 * this.#members().length <= votersOf(cluster).length;
     let away: readonly string[] = [];
     const isSettled = async (): Promise<boolean> => {
+      throwIfGivenUp(this.#context);
       // After a restart, an old connection would first wait out its backoff.
       this.#operator.reconnect();
       away = this.#members().filter((member) => isDown(cluster, member));

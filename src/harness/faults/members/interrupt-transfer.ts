@@ -10,6 +10,7 @@ import { peerProxy } from "../../cluster/proxies.ts";
 import type { FaultContext } from "../fault.ts";
 import { hold } from "../holds.ts";
 import { keepDown } from "./down.ts";
+import { requireMembers } from "./lost.ts";
 import { readTransfers } from "./snapshot-counters.ts";
 
 export const TRANSFER_INTERRUPTIONS = ["receiver", "connection"] as const;
@@ -36,8 +37,10 @@ export async function interruptTransfer(
   if (before === null || before.inFlight === 0) return false;
   if (how === "receiver") await killAndStart(receiver, context);
   else await closeConnections(peerProxy(sender, receiver), context);
-  const hasFailed = async (): Promise<boolean> =>
-    ((await readTransfers(cluster, sender, receiver))?.failed ?? 0) > before.failed;
+  const hasFailed = async (): Promise<boolean> => {
+    requireMembers(cluster, [sender]);
+    return ((await readTransfers(cluster, sender, receiver))?.failed ?? 0) > before.failed;
+  };
   if (!(await pollUntil(hasFailed, { ...polling, timeoutMs: FAILURE_TIMEOUT_MS }))) return false;
   log(`the snapshot transfer from ${sender} to ${receiver} has lost its ${how}`);
   return true;
@@ -48,6 +51,7 @@ async function findSender(
   receiver: string,
   { cluster }: FaultContext,
 ): Promise<{ readonly sender: string | null } | null> {
+  requireMembers(cluster, [receiver]);
   for (const { name } of cluster.members)
     if (name !== receiver && ((await readTransfers(cluster, name, receiver))?.inFlight ?? 0) > 0)
       return { sender: name };

@@ -4,7 +4,13 @@ import { assert } from "../../../base/assert.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import type { Member } from "../../../proto/gen/etcdserverpb.ts";
-import { isMember, mayHaveQuorum, memberOf, type Reconfiguration, type SpareMember } from "../../cluster/cluster.ts";
+import {
+  isMember,
+  lastingMemberNames,
+  memberOf,
+  type Reconfiguration,
+  type SpareMember,
+} from "../../cluster/cluster.ts";
 import { logTail } from "../../host/managed-process.ts";
 import { JOINING, MEMBERSHIP_CHANGE } from "../../model/activities.ts";
 import { classifyError } from "../../model/etcd-errors.ts";
@@ -16,6 +22,7 @@ import type { Release } from "../holds.ts";
 import { changesOf } from "./changes.ts";
 import { keepDown } from "./down.ts";
 import { setLearner } from "./learners.ts";
+import { LostError, leaveDown, requireMembers, requireQuorum, setAbsence, throwIfGivenUp } from "./lost.ts";
 import { lockMembership } from "./membership-lock.ts";
 import { BRIEFLY, Operator, UNUSED_KEY } from "./operator.ts";
 import { waitUntilServing } from "./rolling.ts";
@@ -29,6 +36,9 @@ const CHANGE_TIMEOUT_MS = 60_000;
 
 /** How long a member may still list wrong roles after a linearizable read has shown that it has applied the change. */
 const CAUGHT_UP_TIMEOUT_MS = 5000;
+
+/** etcd calls a cluster unhealthy until a member has been connected for 5 s. A lost member never will be. */
+const UNHEALTHY_TIMEOUT_MS = 7000;
 
 const LOG_LINE_MAX_CHARACTERS = 300;
 
@@ -85,6 +95,8 @@ export class Membership {
   readonly #removed = new Map<string, Joiner>();
   readonly #added = new Map<string, Joiner>();
   #unlock: (() => void) | null = null;
+  /** When the current run of refusals as an unhealthy cluster began. */
+  #unhealthySinceMs: number | null = null;
 
   constructor(context: FaultContext) {
     this.#context = context;
@@ -109,12 +121,15 @@ export class Membership {
     if (cluster.members.length - this.#removed.size < REMOVAL_VOTERS_MIN)
       throw new Error(`the cluster has become too small to have a quorum without ${member}`);
     const { id, peerUrls } = await this.#find(member);
+    requireQuorum(cluster, [member]);
     const joiner: Joiner = { peerUrls, oldId: id, newId: null, start: await keepDown(cluster, [member]) };
     this.#removed.set(member, joiner);
+    setAbsence(cluster, member, { isVoter: true });
     this.#context.recordStanding(member, "changing");
     await cluster.terminate(member);
     await this.#retry(member, "removed", (through) => this.#removeId(through, id));
     this.#context.recordStanding(member, "outside");
+    setAbsence(cluster, member, { isVoter: false });
     joiner.oldId = null;
   }
 
@@ -123,6 +138,7 @@ export class Membership {
     await this.acquireLock();
     const start = await keepDown(this.#context.cluster, [member]);
     this.#removed.set(member, { peerUrls, oldId: null, newId: null, start });
+    setAbsence(this.#context.cluster, member, { isVoter: false });
   }
 
   /**
@@ -179,7 +195,11 @@ export class Membership {
     undo(async () => this.#reconfiguration.setLeaving(member, false));
     this.#reconfiguration.setLeaving(member, true);
     this.#context.recordStanding(member, "changing", removal === "drained" ? { isDrained: true } : undefined);
-    if (removal === "stopped") await cluster.terminate(member);
+    if (removal === "stopped") {
+      undo(async () => setAbsence(cluster, member, null));
+      setAbsence(cluster, member, { isVoter: true });
+      await cluster.terminate(member);
+    }
     await this.#retry(member, "removed", (through) => this.#removeId(through, id));
     this.#added.delete(member);
     recordMembership({ kind: "member-removed", member });
@@ -269,8 +289,12 @@ export class Membership {
   }
 
   async #restore(): Promise<void> {
-    if (this.#added.size > 0) await this.removeSpares();
-    else await this.readdRemoved(false);
+    try {
+      await (this.#added.size > 0 ? this.removeSpares() : this.readdRemoved(false));
+    } catch (error) {
+      for (const [member, { newId }] of this.#removed) if (newId === null) leaveDown(this.#context.cluster, member);
+      throw error;
+    }
   }
 
   releaseLock(): void {
@@ -325,6 +349,7 @@ export class Membership {
         throw new Error("the responding member still lists its predecessor");
       return members;
     });
+    setAbsence(this.#context.cluster, member, null);
     if (members === null) return;
     setLearner(this.#context.cluster, member, isLearner);
     const joins = members.flatMap((each) => each.peerUrls);
@@ -410,7 +435,9 @@ export class Membership {
     let turn = this.#context.prng.below(2 ** 16);
     let reason = "";
     const attempt = async (): Promise<{ readonly result: T } | null> => {
+      throwIfGivenUp(this.#context);
       const candidates = (await this.#rotation.serving()).filter((name) => name !== member);
+      throwIfGivenUp(this.#context);
       try {
         const name = candidates[turn++ % candidates.length];
         if (name === undefined) throw new Error("no member is running");
@@ -419,17 +446,29 @@ export class Membership {
         if (error instanceof UnverifiedError) throw error;
         reason = error instanceof Error ? error.message : String(error);
         if (joiner !== null && memberOf(cluster, joiner)?.hasCrashed === true)
-          throw new Error(`${joiner} crashed while it was joining`);
-        if (mayHaveQuorum(cluster.members) && !interrupted.aborted) return null;
+          throw new LostError(`${joiner} crashed while it was joining`);
+        requireQuorum(cluster);
+        this.#requireHealth(reason);
+        if (!interrupted.aborted) return null;
         throw new Error(`${member} could not be ${done}: ${reason}`);
       }
     };
     const succeeded = await pollUntil(attempt, { clock: nodeClock, intervalMs: 250, timeoutMs: CHANGE_TIMEOUT_MS });
+    this.#unhealthySinceMs = null;
     if (succeeded !== null) return succeeded.result;
     const text = `${member} could not be ${done} within ${CHANGE_TIMEOUT_MS / 1000} s: ${reason}`;
     const lastLine = joiner === null ? "" : clip(logTail(cluster.logFile(joiner), 1), LOG_LINE_MAX_CHARACTERS);
     const ofJoiner = lastLine === "" ? "" : `; the log of ${joiner} ends with: ${lastLine}`;
     throw new UnverifiedError("membership-timeout", text + ofJoiner);
+  }
+
+  /** A cluster that has a quorum still refuses some changes while a member is away, and Go etcd 3.4 every addition. */
+  #requireHealth(refusal: string): void {
+    if (classifyError(refusal) !== "unhealthy-cluster") return;
+    const { cluster } = this.#context;
+    this.#unhealthySinceMs ??= performance.now();
+    if (performance.now() - this.#unhealthySinceMs > UNHEALTHY_TIMEOUT_MS)
+      requireMembers(cluster, lastingMemberNames(cluster));
   }
 }
 

@@ -16,6 +16,7 @@ import { type ActiveFault, type FaultContext, UnverifiedError } from "../fault.t
 import { isHeld } from "../holds.ts";
 import { pollingForElection, waitForLeader } from "./leaders.ts";
 import { votersOf } from "./learners.ts";
+import { lossOfSignal } from "./lost.ts";
 import { Rotation } from "./rotation.ts";
 
 /** No workload writes this key. Deleting it goes through Raft, but creates no revision. */
@@ -91,7 +92,16 @@ export class Operator {
 
   constructor(context: FaultContext) {
     this.#context = context;
-    context.undo(async () => this.#closeClients());
+    const { interrupted } = context;
+    // Without a quorum, the requests in flight would wait out their timeouts.
+    const cancelIfLost = (): void => {
+      if (lossOfSignal(interrupted) !== null) this.#closeClients();
+    };
+    interrupted.addEventListener("abort", cancelIfLost);
+    context.undo(async () => {
+      interrupted.removeEventListener("abort", cancelIfLost);
+      this.#closeClients();
+    });
   }
 
   at(member: string): EtcdClient {

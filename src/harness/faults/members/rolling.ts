@@ -7,6 +7,7 @@ import { type FaultContext, UnverifiedError } from "../fault.ts";
 import { isHeld } from "../holds.ts";
 import { markStuck, SERVES_TIMEOUT_MS } from "../stuck-members.ts";
 import { keepDown } from "./down.ts";
+import { requireMembers } from "./lost.ts";
 
 /** Timeout for a restarted member to serve a linearizable read. It may have a large store to open. */
 const RESTART_TIMEOUT_MS = 60_000;
@@ -61,7 +62,7 @@ export async function restartAfter(
 }
 
 /**
- * Resolves when the member serves, has left the cluster, or the run is interrupted. Rejects if it crashes or on
+ * Resolves when the member serves, has left the cluster, or the run is interrupted. Rejects if it is lost or on
  * timeout. The timeout restarts while another fault holds the member down.
  */
 export async function waitUntilServing(
@@ -76,9 +77,8 @@ export async function waitUntilServing(
       return true;
     }
     if (interrupted.aborted || !isMember(cluster, member)) return true;
+    requireMembers(cluster, [member]);
     if (isHeld(cluster, member, "down")) startedMs = performance.now();
-    else if (cluster.members.some(({ name, hasCrashed }) => name === member && hasCrashed))
-      throw new Error(`${member} crashed after its restart`);
     if (startedMs > beganMs + RESTART_TIMEOUT_MS) throw new Error(`another fault keeps ${member} down`);
     if (performance.now() > startedMs + RESTART_TIMEOUT_MS) {
       markStuck(cluster, member);

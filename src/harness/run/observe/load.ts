@@ -20,11 +20,13 @@ import { FaultController } from "../../faults/controller.ts";
 import type { LoadProgressSource } from "../../faults/impact.ts";
 import type { InjectionOptions } from "../../faults/injection.ts";
 import { watchLeaders } from "../../faults/members/leaders.ts";
+import { isLost, QuorumWatch } from "../../faults/members/lost.ts";
 import { watchSnapshots } from "../../faults/members/snapshots.ts";
 import { GeneratorPriority, hostScheduler } from "../../host/priority.ts";
 import { accountedAsAdmin } from "../../load/account/admin.ts";
 import { LoadDriver } from "../../load/driver.ts";
 import type { LoadMember } from "../../load/kind.ts";
+import type { LoadOptions } from "../../load/options.ts";
 import type { PhaseRun } from "../../load/phase-runner.ts";
 import { saturatedPhases } from "../../load/saturation.ts";
 import { timedWatchers } from "../../metrics/latest-latencies.ts";
@@ -133,19 +135,32 @@ export interface LoadResult extends ServerReadings, HostReadings {
  * catch up, and makes the final reads. The returned driver is closed; only its records remain usable.
  */
 export function runLoad(context: LoadContext): Promise<LoadResult> {
-  return driveLoad({ ...context, signal: AbortSignal.any([context.signal, context.journal.endedEarly]) });
+  const signal = AbortSignal.any([context.signal, context.journal.endedEarly]);
+  return driveLoad({ ...context, signal, storeLost: new AbortController() });
 }
 
-/** The callbacks with which the load ends the run. */
-function earlyEnds(journal: Journal): Record<"onLimit" | "onShortfall", (text: string) => void> {
+interface Driving extends LoadContext {
+  /** Aborted after the last phase if a crash has cost the store its quorum. */
+  readonly storeLost: AbortController;
+}
+
+function lastStepsSignal({ signal, storeLost }: Driving): AbortSignal {
+  return AbortSignal.any([signal, storeLost.signal]);
+}
+
+/** The callbacks with which the load ends the run, and what ends the waits of its workloads. */
+function endingsOf(context: Driving): Pick<LoadOptions, "onLimit" | "onShortfall" | "workloadSignal" | "isLost"> {
+  const { journal, cluster } = context;
   return {
+    workloadSignal: lastStepsSignal(context),
+    isLost: (member) => cluster.launched !== null && isLost(cluster.launched, member),
     // The caller of the recorder must return first, since it may be in the middle of a request.
     onLimit: (limit) => queueMicrotask(() => journal.endEarly("limit", `the history reached its limit of ${limit}`)),
     onShortfall: (reason) => journal.endEarly("limit", reason),
   };
 }
 
-async function driveLoad(context: LoadContext): Promise<LoadResult> {
+async function driveLoad(context: Driving): Promise<LoadResult> {
   const { plan, cluster, prng, signal, journal, maxRate } = context;
   journal.startLoad();
   const { originMs, nowNs } = journal;
@@ -198,7 +213,7 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
       prng: prng.fork(),
       signal,
       onEvent: record,
-      ...earlyEnds(journal),
+      ...endingsOf(context),
       leader: async () => (await cluster.leader())?.member ?? null,
     });
     const opened = driver;
@@ -206,7 +221,7 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
     if (plan.keys.preload === true) await preload(context, opened, live);
     display = setInterval(() => showProgress(opened, live, context), STATUS_INTERVAL_MS);
     const realTimeNs = await runPhases(context, opened, controller, observer, availability, runs);
-    await driver.finish();
+    await finishWorkloads(context, driver, watchingEnd.signal);
     await context.precautions?.finish();
     const ofApps = await afterLoad(context, driver, observer, runs);
     const hostReadings = await host.finish(driver.workerStalls);
@@ -223,11 +238,21 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
   }
 }
 
-function observerOf(context: LoadContext): AppObserver | undefined {
+/** The last steps of the workloads and the applications wait for the store, so they end if a crash has stopped it. */
+async function finishWorkloads({ cluster, storeLost }: Driving, driver: LoadDriver, ended: AbortSignal): Promise<void> {
+  if (cluster.launched !== null) {
+    const quorum = new QuorumWatch(cluster.launched);
+    quorum.signal.addEventListener("abort", () => storeLost.abort());
+    ended.addEventListener("abort", () => quorum.stop());
+  }
+  await driver.finish();
+}
+
+function observerOf(context: Driving): AppObserver | undefined {
   const { apps, patterns, prng } = context;
   if (apps === undefined) return undefined;
   assert(patterns !== undefined, "applications run beside a launched cluster");
-  return new AppObserver({ ...context, apps, patterns, prng: prng.fork() });
+  return new AppObserver({ ...context, apps, patterns, prng: prng.fork(), signal: lastStepsSignal(context) });
 }
 
 /** Takes the last readings, and records the restarts that they show if the plan checks for them. */

@@ -8,8 +8,9 @@ import type { Prng } from "../../../base/prng.ts";
 import { ProgressDeadline } from "../../../base/progress-deadline.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
-import type { Cluster } from "../../cluster/cluster.ts";
+import type { Cluster, ClusterMember } from "../../cluster/cluster.ts";
 import { MemberProbe } from "../../cluster/probe.ts";
+import { isLost, whyStoreIsLost } from "../../faults/members/lost.ts";
 import type { LoadDriver } from "../../load/driver.ts";
 import { isRefusedCall } from "../../load/outcomes.ts";
 import type { PhaseRun } from "../../load/phase-runner.ts";
@@ -75,8 +76,10 @@ export async function settle(context: Settling, driver: LoadDriver, shared: bool
   const { nowNs, record } = context.journal;
   await verifyProxies(context);
   const { behind, unserved } = await converge(context, shared ? driver.newestChange : null);
+  // Without a quorum, no member serves a final read, or learns of the writes that its watchers still lack.
+  const isStoreLost = await hasLostStore(context);
   const serving = (): readonly string[] => expectedMembers(context).filter((name) => unserved[name] !== "reads");
-  const isChecked = checks.includes("watch");
+  const isChecked = checks.includes("watch") && !isStoreLost;
   const absent = cluster.members.map(({ name }) => name).filter((name) => !serving().includes(name));
   const startedNs = nowNs();
   const caughtUp = await (isChecked
@@ -97,18 +100,24 @@ export async function settle(context: Settling, driver: LoadDriver, shared: bool
   const areNeeded = context.registry.checks.some(
     ({ name, needsFinalReads }) => needsFinalReads && checks.includes(name),
   );
-  const finalReads = await driver.finalReads(FINAL_READS_IDLE_MS, areNeeded ? serving() : []);
+  const finalReads = await driver.finalReads(FINAL_READS_IDLE_MS, areNeeded && !isStoreLost ? serving() : []);
   const expected = expectedMembers(context);
-  const hasQuorum = hasQuorumWithout(cluster.members.length - expected.length, cluster.members.length);
+  const hasQuorum = !isStoreLost && hasQuorumWithout(cluster.members.length - expected.length, cluster.members.length);
   const responsive = hasQuorum ? expected.filter((name) => unserved[name] === undefined) : [];
   return { finalReads, responsive, recovered: hasQuorum && Object.keys(unserved).length === 0 ? expected : [] };
 }
 
-/** The members that must serve: those that have not crashed and are not exempt. */
+/** The members that must serve: those that have not crashed, are not down because of a crash, and are not exempt. */
 function expectedMembers({ cluster, journal }: Settling): readonly string[] {
   const names = cluster.members.map(({ name }) => name);
   const exempt = exemptMembers(journal.events, names);
-  return cluster.members.flatMap(({ name, hasCrashed }) => (hasCrashed || exempt.includes(name) ? [] : [name]));
+  const isExcused = ({ name, hasCrashed }: ClusterMember): boolean =>
+    hasCrashed || exempt.includes(name) || (cluster.launched !== null && isLost(cluster.launched, name));
+  return cluster.members.filter((member) => !isExcused(member)).map(({ name }) => name);
+}
+
+async function hasLostStore({ cluster: { launched } }: Settling): Promise<boolean> {
+  return launched !== null && (await whyStoreIsLost(launched)) !== null;
 }
 
 /** Waits until no request of unknown outcome can still take effect. etcd works on one for its request timeout. */
@@ -216,7 +225,7 @@ async function converge(context: Settling, needed: number | null): Promise<Conve
     const isOver = deadline.isExpired(nowMs);
     const hasQuorum = hasQuorumWithout(cluster.members.length - expected.length, cluster.members.length);
     const isReady = agree && expected.every((name) => served.has(name));
-    if (isReady || isOver || behind.length > 0 || !hasQuorum || signal.aborted) {
+    if (isReady || isOver || behind.length > 0 || !hasQuorum || signal.aborted || (await hasLostStore(context))) {
       const unread = isOver ? expected.filter((name) => !served.has(name)) : [];
       const unwritten = isReady && hasQuorum ? await membersFailingWrites(context, idleMs, errors) : [];
       const unserved = Object.fromEntries([

@@ -6,7 +6,12 @@ import { AdminSession } from "../../../../src/harness/faults/admin/session.ts";
 
 test("an exception of our own is recorded once, and a store's error or a member that has left is not", async () => {
   const bugs: unknown[] = [];
-  const session = new AdminSession({ cluster: { members: [] }, undo() {}, recordBug: (error) => bugs.push(error) });
+  const session = new AdminSession({
+    interrupted: new AbortController().signal,
+    cluster: { members: [] },
+    undo() {},
+    recordBug: (error) => bugs.push(error),
+  });
   await session.run(() => Promise.reject(new GrpcError(StatusCode.UNAVAILABLE, "etcdserver: no leader")), "n1");
   await session.run(async ({ operator }, member) => operator.at(member), "n1");
   assert.deepEqual(bugs, []);

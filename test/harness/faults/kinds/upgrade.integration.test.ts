@@ -65,7 +65,12 @@ test("no fault's client sends Status to a member that is leaving", { timeout }, 
   const cluster = await launch(t, new Map());
   const undo: (() => Promise<void>)[] = [];
   t.after(() => Promise.all(undo.map((step) => step())));
-  const operator = new Operator({ cluster, prng: new Prng(1), undo: (step) => undo.push(step) });
+  const operator = new Operator({
+    interrupted: new AbortController().signal,
+    cluster,
+    prng: new Prng(1),
+    undo: (step) => undo.push(step),
+  });
   cluster.reconfiguration.setLeaving("n1", true);
   await assert.rejects(operator.at("n1").maintenance.status(), { reached: false, message: /n1 is leaving/ });
   await operator.at("n1").kv.range({ key: "k" }, LONG_TIMEOUT);

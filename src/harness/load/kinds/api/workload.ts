@@ -189,7 +189,8 @@ export class ApiWorkload implements Workload {
   async #finalReads(observer: ApiClient): Promise<void> {
     const send = this.#sender(observer);
     const read = { kind: "range", ...this.#space.whole } as const;
-    const result = await this.#retry(() => observer.connection !== null && send(read));
+    const isFutile = this.#context.signal.aborted || this.#context.isLost?.(observer.member) === true;
+    const result = isFutile ? null : await this.#retry(() => observer.connection !== null && send(read));
     if (result?.kind === "range") this.#finalStates.set(observer.member, result.kvs);
     if (result === null) this.#note(`no final read through ${observer.member}`);
     else if (hasStep(this.#plan.mix, "serializable")) await send({ ...read, serializable: true });

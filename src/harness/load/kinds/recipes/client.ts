@@ -26,6 +26,7 @@ export interface RecipePlan {
 export type RecipeContext = Pick<
   WorkloadContext,
   | "members"
+  | "isLost"
   | "keyPrefix"
   | "record"
   | "nowNs"
@@ -55,6 +56,8 @@ const LONG_REGISTRATION = 0.2;
 const RETRY_MS = 50;
 
 export class RecipeClient {
+  /** Whether every member that the client knows is down for good after a crash. */
+  readonly hasLostMembers: () => boolean;
   readonly index: number;
   readonly keys: Keyspace;
   /** The elections in which this client's observer last saw a leader. */
@@ -78,6 +81,7 @@ export class RecipeClient {
     this.#prng = context.prng.fork();
     // A client that cannot fail over loses its session in a fault, while the others take over its locks.
     const known = canFailOver(index) ? members : [members[(index >> 1) % members.length] as LoadMember];
+    this.hasLostMembers = () => known.every(({ name }) => context.isLost?.(name) === true);
     const endpoints = known.map(urlOf);
     const prng = this.#prng.fork();
     this.#etcd = new Etcd({

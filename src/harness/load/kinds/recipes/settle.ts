@@ -43,7 +43,7 @@ export async function settle(
           return context.record(RECIPES_ENTRY, entry, startNs);
       } catch (error) {
         if (!isExpected(error, signal)) throw error;
-        if (nowNs() >= untilNs) return;
+        if (nowNs() >= untilNs || client.hasLostMembers()) return;
         reachedNs = null;
       }
     }
