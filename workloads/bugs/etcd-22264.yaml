@@ -18,4 +18,4 @@ phases:
 faults:
   - { cut-clients: { member: n1, as: reject }, phase: before, at: 3s, duration: 300ms }
 checks: [converged]
-thresholds: [put.behind.p50 < 50ms]
+thresholds: [put.behind.p50 < 25ms]
