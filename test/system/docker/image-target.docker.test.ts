@@ -7,19 +7,16 @@ import { onPath } from "../../../src/harness/host/exec.ts";
 import { findImage } from "../../../src/harness/run/launch/containers.ts";
 import type { Engine } from "../../../src/harness/runtimes/docker/engine/engine.ts";
 import { ensureBase } from "../../../src/harness/runtimes/docker/images/images.ts";
-import { packTar } from "../../../src/harness/runtimes/docker/images/tar.ts";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import { TARGET_KINDS } from "../../../src/harness/targets/catalogue.ts";
 import { GO_ETCD } from "../../../src/harness/targets/go-etcd.ts";
 import { sameBuildText } from "../../../src/harness/targets/same-build.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
 import { ANY, patternOf } from "../../support/shown.ts";
-import { clustersOf, engineFor, timeout } from "./support.ts";
+import { buildTestImage, clustersOf, engineFor, REPOSITORY, timeout } from "./support.ts";
 
 const context = { environment: process.env, log: () => undefined, signal: new AbortController().signal };
 const VERSION = 'echo "etcd Version: 3.6.4"; echo "Git SHA: 5400cdc"; echo "Go Version: go1.23.11"';
-/** Nothing listens on this port of the engine's host, so no image of the tests is looked for in a registry. */
-const REPOSITORY = `127.0.0.1:9/etcd-${process.pid}`;
 
 const UPGRADE_PLAN = `
 name: small
@@ -37,18 +34,11 @@ faults: [{ partition: { isolate: follower }, phase: steady, at: 1s, duration: 2s
 `;
 
 /** Builds an image whose /usr/local/bin/etcd is a shell script, and removes it after the test. */
-async function scriptImage(t: TestContext, { dockerode }: Engine, tag: string, script: string | null, base?: string) {
-  const reference = `${REPOSITORY}:${tag}`;
-  const from = base ?? (await ensureBase({ ...context, dockerode })).reference;
+async function scriptImage(t: TestContext, engine: Engine, tag: string, script: string | null, base?: string) {
+  const from = base ?? (await ensureBase({ ...context, dockerode: engine.dockerode })).reference;
   const steps = [`FROM ${from}`, `LABEL tag=${tag}`, script === null ? "" : "COPY etcd /usr/local/bin/etcd"];
-  const files = await packTar([
-    { name: "Dockerfile", bytes: Buffer.from(steps.join("\n")), executable: false },
-    { name: "etcd", bytes: Buffer.from(`#!/bin/sh\n${script}\n`), executable: true },
-  ]);
-  const stream = await dockerode.buildImage(files, { t: reference, version: "1" });
-  for await (const line of stream) assert.doesNotMatch(String(line), /"error"/);
-  t.after(() => dockerode.getImage(reference).remove({ force: true }));
-  return reference;
+  const files = [{ name: "etcd", bytes: Buffer.from(`#!/bin/sh\n${script}\n`), executable: true }];
+  return await buildTestImage(t, engine, tag, steps.join("\n"), files);
 }
 
 function find(reference: string, more: object = {}) {

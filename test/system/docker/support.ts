@@ -10,6 +10,7 @@ import type { LaunchedTarget } from "../../../src/harness/model/plan.ts";
 import { connectEngine, type Engine } from "../../../src/harness/runtimes/docker/engine/engine.ts";
 import { pingEngine } from "../../../src/harness/runtimes/docker/engine/ping.ts";
 import { embeddedProxyImage, findMemberImage } from "../../../src/harness/runtimes/docker/images/images.ts";
+import { packTar, type TarFile } from "../../../src/harness/runtimes/docker/images/tar.ts";
 import { LABEL } from "../../../src/harness/runtimes/docker/labels.ts";
 import type { DockerLaunchOptions } from "../../../src/harness/runtimes/docker/layout.ts";
 import { type DockerCluster, launchInContainers } from "../../../src/harness/runtimes/docker/star-host.ts";
@@ -33,6 +34,25 @@ export async function engineFor(t: TestContext): Promise<Engine | null> {
   assert.ok(!answer.isSilent && (process.env["CI"] ?? "") === "", reason);
   t.skip(reason);
   return null;
+}
+
+/** Nothing listens on this port of the engine's host, so no image of the tests is looked for in a registry. */
+export const REPOSITORY: string = `127.0.0.1:9/etcd-${process.pid}`;
+
+/** Builds an image, and removes it after the test. Resolves with its reference. */
+export async function buildTestImage(
+  t: TestContext,
+  { dockerode }: Engine,
+  tag: string,
+  dockerfile: string,
+  files: readonly TarFile[] = [],
+): Promise<string> {
+  const reference = `${REPOSITORY}:${tag}`;
+  const context = await packTar([{ name: "Dockerfile", bytes: Buffer.from(dockerfile), executable: false }, ...files]);
+  const stream = await dockerode.buildImage(context, { t: reference, version: "1" });
+  for await (const line of stream) assert.doesNotMatch(String(line), /"error"/);
+  t.after(() => dockerode.getImage(reference).remove({ force: true }));
+  return reference;
 }
 
 export interface Launched {
@@ -62,7 +82,7 @@ export async function launch(
     logLevel: "info",
     flags: {},
     runDir,
-    connect: (url) => new ToxiproxyClient(url),
+    connect: (url, token) => new ToxiproxyClient(url, token),
     seed: 1,
     keepData: false,
     log,

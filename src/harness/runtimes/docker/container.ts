@@ -1,7 +1,7 @@
 /** Creates and starts one container. */
 import type Dockerode from "dockerode";
 import type { Resources } from "../../model/plan.ts";
-import { type Engine, withTimeout } from "./engine/engine.ts";
+import type { Engine } from "./engine/engine.ts";
 
 const MEGABYTE: number = 1024 * 1024;
 /** The engine keeps two log files of this size for each container. */
@@ -24,9 +24,9 @@ export interface ContainerSpec {
 }
 
 /**
- * Resolves once the container has started, and has either published its ports or exited. `beforeStart` runs after it is
- * created, and may reject to prevent the start. Options that testcontainers lacks are set on its raw Docker
- * configuration.
+ * Resolves once the container has started, and has either published its ports or exited, which the engine's `die` event
+ * reports. `beforeStart` runs after it is created, and may reject to prevent the start. Options that testcontainers
+ * lacks are set on its raw Docker configuration.
  */
 export async function startContainer(
   engine: Engine,
@@ -69,22 +69,7 @@ export async function startContainer(
     .withAutoCleanup(false)
     // Readiness is checked in ready.ts.
     .withWaitStrategy(testcontainers.Wait.forAll([]));
-  try {
-    await container.start();
-  } catch (error) {
-    // If the program exits at once, as on an invalid flag, testcontainers fails to find its ports. That error is
-    // ignored, because the engine's `die` event reports the exit.
-    if (!(await hasExited(engine, name))) throw error;
-  }
-}
-
-/** False for a container that does not exist, or has never started. */
-async function hasExited({ dockerode }: Engine, name: string): Promise<boolean> {
-  const inspected = await dockerode
-    .getContainer(name)
-    .inspect(withTimeout())
-    .catch(() => null);
-  return inspected?.State.Status === "exited";
+  await container.start();
 }
 
 /** Keeps lookups of stopped members short, and on the host. */

@@ -10,10 +10,10 @@ import { variable } from "./config.ts";
 import type { EngineEndpoint } from "./context.ts";
 import { addressOf } from "./dial.ts";
 import { DESCRIBE_TIMEOUT_MS, type EngineVersion, pingEngine } from "./ping.ts";
-import { createPodmanNetwork, createPodmanVolume, hideUnpublishedPorts } from "./podman.ts";
+import { createPodmanNetwork, createPodmanVolume } from "./podman.ts";
 import { BIND_VARIABLE, lookUp, namedBindAddress, publishedAddress, refuseOpenPorts } from "./published.ts";
 import { relayEngine } from "./relay.ts";
-import { loadTestcontainers, type Testcontainers } from "./testcontainers.ts";
+import { hideUnboundPorts, loadTestcontainers, type Testcontainers } from "./testcontainers.ts";
 
 export type EngineContainer = Dockerode.Container;
 
@@ -95,7 +95,7 @@ async function open(
     const bindAddress = await namedBindAddress(environment);
     const host = bindAddress ?? (named === null ? null : await publishedAddress(named));
     const client = await runtimeClient(testcontainers, socket, host);
-    hideUnpublishedPorts(client);
+    hideUnboundPorts(client);
     const { dockerode } = client.container;
     const info: EngineInfo = await described(dockerode.info());
     // Podman creates its bridge on demand, so the gateway's address does not show that it shares our container.

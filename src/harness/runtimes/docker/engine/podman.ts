@@ -6,20 +6,6 @@ import type { ContainerRuntimeClient } from "testcontainers";
 const PAGES_PER_MEGABYTE = 256;
 
 /**
- * Podman lists the ports that an image exposes among a container's bindings, as null if they are not published.
- * testcontainers would wait for those to be bound, and has no option for that, so they are hidden from its client.
- */
-export function hideUnpublishedPorts({ container: containers }: ContainerRuntimeClient): void {
-  const inspect = containers.inspect.bind(containers);
-  containers.inspect = async (container) => {
-    const inspected = await inspect(container);
-    const ports = Object.entries(inspected.HostConfig.PortBindings ?? {});
-    inspected.HostConfig.PortBindings = Object.fromEntries(ports.filter(([, bindings]) => bindings !== null));
-    return inspected;
-  };
-}
-
-/**
  * Creates a network that is isolated from others, as Docker's are. Podman 4.3 takes that option only in its own API.
  * Rejects with the engine's error, or if the network has no DNS.
  */
