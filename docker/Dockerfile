@@ -6,7 +6,9 @@ ARG BASE=node:26-bookworm-slim
 FROM ${BASE} AS dependencies
 WORKDIR /app
 LABEL faultline.stage=dependencies
-COPY docker/server/package.json docker/server/npm-shrinkwrap.json ./
+COPY docker/server/package.json ./
+# npm 12 reads only package-lock.json. This file also builds other releases, and all have their lock under this name.
+COPY docker/server/npm-shrinkwrap.json package-lock.json
 RUN npm ci --omit=dev --ignore-scripts --no-audit --no-fund --update-notifier=false
 
 FROM ${BASE} AS programs

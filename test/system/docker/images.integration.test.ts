@@ -70,6 +70,10 @@ test("the Dockerfile needs nothing that the classic builder and a base of busybo
   assert.equal(DOCKERFILE.match(/^HEALTHCHECK /gm)?.length, 2);
 });
 
+test("the server's lock file enters the image under the only name that npm 12 reads", () => {
+  assert.match(DOCKERFILE, /^COPY docker\/server\/npm-shrinkwrap\.json package-lock\.json\nRUN npm ci /m);
+});
+
 test("a streamed file is packed whole, and an error in reading it fails the stream", async () => {
   const path = join(folder, "backup");
   const bytes = Buffer.alloc(300_001, "faultline");

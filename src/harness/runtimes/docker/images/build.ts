@@ -1,8 +1,10 @@
 /** Inspects, pulls and builds images through the engine's API, and prunes old ones. */
 
 import { createHash } from "node:crypto";
+import { stripVTControlCharacters } from "node:util";
 import { withTimeout } from "../../../../base/with-timeout.ts";
 import { credentialsFor } from "../engine/credentials.ts";
+import { BuildOutput } from "./build-output.ts";
 import { ImageError, type ImageOptions } from "./model.ts";
 import { packTar, type TarFile } from "./tar.ts";
 
@@ -17,7 +19,6 @@ const INSPECT_TIMEOUT_MS = 30_000;
 const BUILD_TIMEOUT_MS = 10 * 60_000;
 /** A pull is abandoned after this long without progress. */
 const PULL_IDLE_TIMEOUT_MS = 15_000;
-const OUTPUT_LINES_KEPT = 4;
 
 /**
  * The images that this process has asked for, which it does not prune. A bisection returns to its first build after
@@ -114,7 +115,7 @@ export async function buildImage(recipe: Recipe, options: ImageOptions): Promise
   if ((await inspectImage(reference, options)) !== null) return reference;
   log(`building the image ${reference}`);
   const abortSignal = withTimeout(signal, BUILD_TIMEOUT_MS);
-  const output: string[] = [];
+  const output = new BuildOutput();
   let failure: string | null;
   try {
     const stream = await dockerode.buildImage(context as unknown as NodeJS.ReadableStream, {
@@ -128,15 +129,13 @@ export async function buildImage(recipe: Recipe, options: ImageOptions): Promise
       forcerm: true,
       abortSignal,
     });
-    failure = await readProgress(stream, abortSignal, (line) => {
-      output.push(line);
-      if (output.length > OUTPUT_LINES_KEPT) output.shift();
-    });
+    failure = await readProgress(stream, abortSignal, (text) => output.add(text));
   } catch (error) {
     signal.throwIfAborted();
     failure = abortSignal.aborted ? `timed out after ${BUILD_TIMEOUT_MS / 60_000} minutes` : firstErrorLine(error);
   }
-  if (failure !== null) throw new ImageError(`cannot build ${reference}: ${failure}; ${output.join(" | ")}`);
+  if (failure !== null)
+    throw new ImageError(`cannot build ${reference}: ${[failure, output.cause()].filter(Boolean).join("; ")}`);
   await removeOlder({ label: [`${KIND_LABEL}=${kind}`] }, IMAGES_KEPT, options);
   await removeOlder({ label: [STAGE_LABEL], dangling: ["true"] }, 1, options);
   return reference;
@@ -178,7 +177,7 @@ async function removeOlder(
 async function readProgress(
   stream: NodeJS.ReadableStream,
   abortSignal: AbortSignal,
-  onLine: (line: string) => void,
+  onProgress: (text: string) => void,
 ): Promise<string | null> {
   let rest = "";
   let failure: string | null = null;
@@ -193,8 +192,11 @@ async function readProgress(
       for (const line of lines) {
         if (line.trim() === "") continue;
         const { stream: text = "", error } = JSON.parse(line) as { readonly stream?: string; readonly error?: string };
-        if (error !== undefined) failure = error.trim();
-        onLine(text.trim());
+        if (error !== undefined)
+          failure = stripVTControlCharacters(error)
+            .trim()
+            .replace(/\s*\n\s*/g, " ");
+        onProgress(text);
       }
     }
   } finally {
