@@ -50,6 +50,8 @@ export interface TestCluster<WithPlugins extends boolean = false> extends AsyncD
   readonly clients: readonly TestClient[];
   /** The Toxiproxy API, for toxics of your own. */
   readonly proxyUrl: string;
+  /** With Shopify's proxy in a container: the token that its API needs, as `Authorization: Bearer TOKEN`. */
+  readonly proxyToken?: string;
   /** The folder that holds the members' logs and data. */
   readonly folder: string;
   /**
@@ -114,6 +116,7 @@ export function testCluster({ held, clients, electionTimeoutMs, hasReport, plan 
     clients: instanceNames({ name: CLIENT, count: clients }).map((name, i) => testClient(name, i, held, faults)),
     ...tlsOf(cluster),
     proxyUrl: cluster.proxyUrl,
+    ...(cluster.proxyToken !== undefined && { proxyToken: cluster.proxyToken }),
     folder,
     async leader() {
       requireRealTimers("leader");

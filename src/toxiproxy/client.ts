@@ -1,6 +1,6 @@
 /** The harness's client for the Toxiproxy HTTP API. */
 
-import { type IncomingMessage, request } from "node:http";
+import { type IncomingMessage, type OutgoingHttpHeaders, request } from "node:http";
 import { text as readText } from "node:stream/consumers";
 import { Toxiproxy } from "toxiproxy-node-client";
 import { messageOf } from "../base/error-message.ts";
@@ -72,12 +72,13 @@ export class ToxiproxyClient {
   readonly url: string;
   readonly #toxiproxy: Toxiproxy;
 
-  constructor(url: string) {
+  /** `token` is the bearer token of a server that was started with TOXIPROXY_AUTH_TOKEN. */
+  constructor(url: string, token?: string) {
     this.url = url.replace(/\/+$/, "");
     this.#toxiproxy = new Toxiproxy(this.url);
     // Replace the HTTP client of `toxiproxy-node-client`, which drops the server's status and error text. Its type has
     // private members, hence the cast.
-    this.#toxiproxy.api = new HttpClient(this.url) as unknown as Toxiproxy["api"];
+    this.#toxiproxy.api = new HttpClient(this.url, token) as unknown as Toxiproxy["api"];
   }
 
   async version(): Promise<string> {
@@ -218,9 +219,14 @@ function state({ name, listen, upstream, enabled }: ProxyState): ProxyState {
  */
 class HttpClient {
   readonly #root: string;
+  readonly #headers: OutgoingHttpHeaders;
 
-  constructor(root: string) {
+  constructor(root: string, token: string | undefined) {
     this.#root = root;
+    this.#headers = {
+      "content-type": "application/json",
+      ...(token !== undefined && { authorization: `Bearer ${token}` }),
+    };
   }
 
   async get<T>(url: string): Promise<{ data: T }> {
@@ -247,7 +253,7 @@ class HttpClient {
   async #send(method: string, url: string, body?: unknown): Promise<string> {
     // The root is left out, because it may hold a token.
     const what = `${method} ${url.slice(this.#root.length).split("?", 1)[0]}`;
-    const { status, text } = await exchange(method, url, body).catch((error: Error) => {
+    const { status, text } = await exchange(method, url, this.#headers, body).catch((error: Error) => {
       // An abort has the timeout as its cause.
       throw new ToxiproxyRequestError(what, null, messageOf(error.cause ?? error));
     });
@@ -260,8 +266,12 @@ class HttpClient {
  * Sends one request on a connection of its own. The library runs in an application's process, where `fetch` may be
  * mocked or lead through a proxy. Its first call would also set a global dispatcher, and compile an HTTP parser.
  */
-async function exchange(method: string, url: string, body: unknown): Promise<{ status: number; text: string }> {
-  const headers = { "content-type": "application/json" };
+async function exchange(
+  method: string,
+  url: string,
+  headers: OutgoingHttpHeaders,
+  body: unknown,
+): Promise<{ status: number; text: string }> {
   const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     request(url, { method, headers, signal, agent: false }, resolve).on("error", reject).end(JSON.stringify(body));

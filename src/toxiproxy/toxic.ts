@@ -65,7 +65,7 @@ export function createToxic(body: JsonObject, checkName: (name: string) => void)
 
 /**
  * Updates the given attributes and the toxicity; nothing else can change. Throws ApiError 400. Valid attributes are
- * applied even if another is rejected, because Shopify's server decodes in place.
+ * applied even if another is rejected, because Shopify's 2.12 decodes in place.
  */
 export function updateToxic(toxic: Toxic, body: JsonObject): void {
   const { merged, firstError } = mergeAttributes(toxic.kind, toxic.attributes, objectField(body, "attributes"));

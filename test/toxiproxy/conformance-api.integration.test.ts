@@ -419,6 +419,11 @@ await conformance("HTTP API", (claim) => {
       slicer: ["average_size", "size_variation", "delay"],
       limit_data: ["bytes"],
     })) {
+      if (type === "slicer" && target.minor >= 13) {
+        const refused = await call(url, "POST", "/proxies/a/toxics", JSON.stringify({ type }));
+        assert.match(refused.body, /average_size must be greater than 0/);
+        continue;
+      }
       const zero = attributes.map((name) => `"${name}":0`).join(",");
       const text = `{"attributes":{${zero}},"name":"${type}_downstream","type":"${type}","stream":"downstream","toxicity":1}`;
       assert.equal((await call(url, "POST", "/proxies/a/toxics", JSON.stringify({ type }))).body, text);
@@ -426,24 +431,33 @@ await conformance("HTTP API", (claim) => {
     }
   });
 
-  claim("toxicity is a 32-bit float; valid attributes are applied even if another is rejected", async (t, target) => {
-    const { url } = await target.start(t);
-    await call(url, "POST", "/proxies", proxyBody("a"));
-    const path = "/proxies/a/toxics/latency_downstream";
-    const toxic = (text: string) => call(url, "POST", "/proxies/a/toxics", text);
-    assert.equal(JSON.parse((await toxic('{"type":"latency","toxicity":0.123456789}')).body).toxicity, 0.12345679);
-    for (const [given, shown] of [
-      ["0.3", "0.3"],
-      ["1e-9", "1e-9"],
-      ["1e21", "1e+21"],
-      ["16777217", "16777216"],
-    ])
-      assert.ok((await call(url, "POST", path, `{"toxicity":${given}}`)).body.endsWith(`"toxicity":${shown}}`), given);
-    const refused = await call(url, "POST", path, '{"toxicity":0.5,"attributes":{"latency":"x","jitter":5}}');
-    assert.equal(refused.status, 400);
-    const after = JSON.parse((await call(url, "GET", path)).body);
-    assert.deepEqual([after.attributes, after.toxicity], [{ latency: 0, jitter: 5 }, 16777216]);
-  });
+  claim(
+    "toxicity is a 32-bit float; before 2.13, a rejected update applies its valid attributes",
+    async (t, target) => {
+      const { url } = await target.start(t);
+      await call(url, "POST", "/proxies", proxyBody("a"));
+      const path = "/proxies/a/toxics/latency_downstream";
+      const toxic = (text: string) => call(url, "POST", "/proxies/a/toxics", text);
+      assert.equal(JSON.parse((await toxic('{"type":"latency","toxicity":0.123456789}')).body).toxicity, 0.12345679);
+      for (const [given, shown] of [
+        ["0.3", "0.3"],
+        ["1e-9", "1e-9"],
+        ["1e21", "1e+21"],
+        ["16777217", "16777216"],
+      ])
+        assert.ok(
+          (await call(url, "POST", path, `{"toxicity":${given}}`)).body.endsWith(`"toxicity":${shown}}`),
+          given,
+        );
+      const refused = await call(url, "POST", path, '{"toxicity":0.5,"attributes":{"latency":"x","jitter":5}}');
+      assert.equal(refused.status, 400);
+      const after = JSON.parse((await call(url, "GET", path)).body);
+      assert.deepEqual(
+        [after.attributes, after.toxicity],
+        [{ latency: 0, jitter: target.minor < 13 ? 5 : 0 }, 16777216],
+      );
+    },
+  );
 
   claim("a replacement that cannot be started leaves the old proxy, disabled, with its toxics", async (t, target) => {
     const { url } = await target.start(t);

@@ -199,13 +199,15 @@ await conformance("data", (claim) => {
   });
 
   claim(
-    "bandwidth 0 applies backpressure without losing data, and removing it delivers everything",
+    "a bandwidth limit applies backpressure without losing data, and removing it delivers everything",
     async (t, target) => {
       const server = capture();
       const { listen, add, remove } = await bench(t, target, server.serve);
       const peer = await dial(t, listen);
       const backend = await server.peer();
-      await add("upstream", bandwidth(0));
+      // Rate 0 passes nothing before 2.13, and everything since.
+      const blocks = target.minor < 13;
+      await add("upstream", bandwidth(blocks ? 0 : 1));
       const sent = randomBytes(16 * MIB, 2);
       let written = false;
       peer.socket.write(sent, () => {
@@ -214,7 +216,7 @@ await conformance("data", (claim) => {
       // The other direction still works, which shows that only this one is blocked.
       backend.socket.write("x");
       await peer.until(() => peer.length === 1);
-      assert.equal(backend.length, 0);
+      if (blocks) assert.equal(backend.length, 0);
       assert.equal(written, false, "the write exceeds all buffers on the path");
       await remove("upstream", "bandwidth");
       await backend.until(() => backend.length >= sent.length);

@@ -10,6 +10,7 @@ import type { TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { buildGoProgram } from "../../src/harness/targets/go-etcd-build.ts";
+import { VERSION } from "../../src/toxiproxy/api.ts";
 import { ToxiproxyClient } from "../../src/toxiproxy/client.ts";
 import { freePorts } from "../support/etcd-server.ts";
 import { killOnExit } from "../support/resources.ts";
@@ -30,12 +31,12 @@ export interface Target {
 }
 
 /** The newest release that the tests cover. It is pinned because some module proxies resolve "latest" to an old one. */
-const NEWEST_MINOR = 12;
+const NEWEST_MINOR = 13;
 const RELEASE = `v2.${NEWEST_MINOR}.0`;
 
 export const OURS: Target = {
   name: "ours",
-  minor: NEWEST_MINOR,
+  minor: Number(VERSION.split(".")[1]),
   command: [process.execPath, "--enable-source-maps", MAIN],
   start: startToxiproxy,
 };

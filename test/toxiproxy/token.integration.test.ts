@@ -1,9 +1,11 @@
-/** TOXIPROXY_TOKEN, which closes the embedded Toxiproxy's API to clients whose URL lacks the token. */
+/** The tokens that close a Toxiproxy's API: the embedded one's in the URL, and Shopify's in a header. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
+import { inspect } from "node:util";
 import { ToxiproxyClient } from "../../src/toxiproxy/client.ts";
-import { OURS, startProcess } from "./servers.ts";
+import { nightlyTest } from "../support/nightly.ts";
+import { findReal, OURS, startProcess } from "./servers.ts";
 
 const TOKEN = "0123456789abcdef";
 
@@ -27,4 +29,17 @@ test("an empty token is refused, and does not open the API", () => {
     encoding: "utf8",
   });
   assert.deepEqual([status, /TOXIPROXY_TOKEN must have at least 16/.test(stderr)], [64, true]);
+});
+
+nightlyTest("Shopify's server serves a client with the bearer token, and since 2.13 no other", async (t) => {
+  const real = await findReal();
+  if (typeof real === "string") return t.skip(real);
+  const environment = { TOXIPROXY_AUTH_TOKEN: TOKEN, LOG_LEVEL: "trace" };
+  const { client: stranger, output } = await startProcess(t, real, [], environment);
+  const owner = new ToxiproxyClient(stranger.url, TOKEN);
+  await owner.populate([{ name: "a", listen: "127.0.0.1:0", upstream: "127.0.0.1:1" }]);
+  await owner.removeProxy("a");
+  assert.equal(await owner.isEmbedded(), false);
+  if (real.minor >= 13) await assert.rejects(stranger.proxies(), { status: 401 });
+  assert.doesNotMatch(output() + inspect(owner, { depth: null }), new RegExp(TOKEN));
 });

@@ -18,6 +18,8 @@ interface HintOptions {
   /** Whether the members connect to each other. Default: true. */
   readonly hasPeers?: boolean | undefined;
   readonly proxyUrl: string;
+  /** The file with the header that the proxy's API needs. Absent if it needs none. */
+  readonly proxyHeaderFile?: string | undefined;
   /** Absent if the members have no TLS. */
   readonly tls?: ClientFiles | undefined;
   /** Whether Go's etcdctl is on the PATH. */
@@ -27,7 +29,8 @@ interface HintOptions {
 const ETCDCTL_TS: string = fileURLToPath(new URL("../../etcdctl/main.js", import.meta.url));
 
 /** Returns commands that work when pasted into a shell on this machine, from any directory. */
-export function hints({ members, subject, proxyUrl, tls, etcdctl, hasPeers = true }: HintOptions): readonly Hint[] {
+export function hints(options: HintOptions): readonly Hint[] {
+  const { members, subject, tls, etcdctl, hasPeers = true } = options;
   const endpoints = members.map(({ clientEndpoint }) => clientEndpoint.replace("http://", "")).join(",");
   const variables = Object.entries(tls ?? {}).map(([flag, path]) => ({
     flag,
@@ -52,15 +55,16 @@ export function hints({ members, subject, proxyUrl, tls, etcdctl, hasPeers = tru
       about: `check ${subject}'s health with a linearizable and a serializable read`,
       commands: [`${curl} '${url}/health'`, `${curl} '${url}/health?serializable=true'`],
     },
-    ...(others.length === 0 || !hasPeers ? [] : partition(subject, others, proxyUrl)),
+    ...(others.length === 0 || !hasPeers ? [] : partition(others, options)),
   ];
 }
 
-function partition(subject: string, others: readonly string[], proxyUrl: string): readonly Hint[] {
+function partition(others: readonly string[], { subject, proxyUrl, proxyHeaderFile }: HintOptions): readonly Hint[] {
   const proxies = others.flatMap((other) => [peerProxy(subject, other), peerProxy(other, subject)]);
+  const header = proxyHeaderFile === undefined ? "" : ` -H ${shellWord(`@${proxyHeaderFile}`)}`;
   // The braces are expanded by curl, so the command works in any shell.
   const set = (enabled: boolean): string =>
-    `curl '${proxyUrl}/proxies/{${proxies.join(",")}}' -d '{"enabled":${enabled}}'`;
+    `curl${header} '${proxyUrl}/proxies/{${proxies.join(",")}}' -d '{"enabled":${enabled}}'`;
   return [
     {
       about: `partition ${subject} from its peers (clients still reach it), then check its health again`,

@@ -4,7 +4,14 @@ import { onPath } from "../../harness/host/exec.ts";
 import { formatTable } from "../shared/table.ts";
 import { hints } from "./hints.ts";
 
-export function overview(cluster: LaunchedCluster, folder: string, leader: string | null): string {
+interface Details {
+  readonly folder: string;
+  readonly leader: string | null;
+  /** The file with the header that the proxy's API needs, if it needs one. */
+  readonly proxyHeaderFile: string | undefined;
+}
+
+export function overview(cluster: LaunchedCluster, { folder, leader, proxyHeaderFile }: Details): string {
   const { members, proxyUrl, proxyVersion } = cluster;
   const rows = members.map(({ name, clientEndpoint, directClientEndpoint, pid }) => [
     name,
@@ -19,6 +26,7 @@ export function overview(cluster: LaunchedCluster, folder: string, leader: strin
     subject,
     hasPeers: cluster.builds.initial.role?.hasPeers,
     proxyUrl,
+    proxyHeaderFile,
     tls: cluster.keys?.clientFiles(),
     etcdctl,
   }).flatMap(({ about, commands }) => [`  # ${about}`, ...commands.map((command) => `  ${command}`)]);
@@ -26,6 +34,7 @@ export function overview(cluster: LaunchedCluster, folder: string, leader: strin
     formatTable([["member", "endpoint (via proxy)", "endpoint (direct)", "pid"], ...rows]),
     "",
     `proxy    ${proxyUrl} (${proxyVersion})`,
+    ...(proxyHeaderFile === undefined ? [] : [`token    ${proxyHeaderFile} (the header for the proxy's API)`]),
     `files    ${folder}`,
     "",
     "Try in another terminal:",
@@ -34,7 +43,7 @@ export function overview(cluster: LaunchedCluster, folder: string, leader: strin
 }
 
 /** The same for a script. It is one line, because the output stays open until the cluster stops. */
-export function overviewJson(cluster: LaunchedCluster, folder: string, leader: string | null): string {
+export function overviewJson(cluster: LaunchedCluster, { folder, leader, proxyHeaderFile }: Details): string {
   const members = cluster.members.map(({ name, clientEndpoint, directClientEndpoint, pid }) => ({
     name,
     endpoint: clientEndpoint,
@@ -43,5 +52,6 @@ export function overviewJson(cluster: LaunchedCluster, folder: string, leader: s
   }));
   const endpoints = members.map(({ endpoint }) => endpoint);
   const tls = cluster.keys?.clientFiles();
-  return JSON.stringify({ endpoints, tls, members, leader, proxyUrl: cluster.proxyUrl, folder, pid: process.pid });
+  const { proxyUrl } = cluster;
+  return JSON.stringify({ endpoints, tls, members, leader, proxyUrl, proxyHeaderFile, folder, pid: process.pid });
 }

@@ -1,9 +1,11 @@
 /** `faultline up`: a cluster, optionally with a plan's faults, for the user's own clients or for one command. */
 
 import { once } from "node:events";
+import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { InvalidArgumentError } from "commander";
 import { STANDARD_INPUT } from "../../env/node/text-files.ts";
+import { KeyFolder } from "../../harness/host/key-folder.ts";
 import { commandText } from "../../harness/invocation.ts";
 import { EXIT } from "../../harness/model/exit.ts";
 import { targetForms } from "../../harness/plan/target.ts";
@@ -35,6 +37,7 @@ const DEFAULT_TIMEOUT_MS = 600_000;
 const DELAY_MAX_MS = 24 * 3_600_000;
 /** Leaves room for the ports of all members. */
 const PORT_MAX = 65_500;
+const HEADER_FILE = "proxy-header";
 
 const OPTIONS = {
   members: membersOption("cluster size (default: the plan's size, or 3)"),
@@ -130,8 +133,11 @@ async function up(options: Options): Promise<number> {
   const keep = options.keep === true;
   const launch = { ...loaded, reportsDir: options.out, keep, environment: process.env, log, interruption: interrupt };
   const session = withManagedCluster({ ...launch, port: options.port }, async (managed) => {
-    const leader = (await managed.cluster.leader())?.member ?? null;
-    console.log((options.json ? overviewJson : overview)(managed.cluster, managed.folder, leader));
+    const { cluster, folder } = managed;
+    const leader = (await cluster.leader())?.member ?? null;
+    using proxyHeader = headerFileOf(cluster.proxyToken);
+    const details = { folder, leader, proxyHeaderFile: proxyHeader?.path };
+    console.log((options.json ? overviewJson : overview)(cluster, details));
     log(`${managed.label} is up: Ctrl-C stops it${keep ? "" : " and removes its data"}`);
     if (options.plan !== undefined) await applyFaults(managed, loaded, options, log, signal);
     if (!signal.aborted) await once(signal, "abort");
@@ -142,6 +148,13 @@ async function up(options: Options): Promise<number> {
   } finally {
     interrupt.close();
   }
+}
+
+/** Writes a bearer token to a private file for `curl -H @FILE`, which keeps it out of logs and command lines. */
+function headerFileOf(token: string | undefined): (Disposable & { readonly path: string }) | null {
+  if (token === undefined) return null;
+  const folder = new KeyFolder(new Map([[HEADER_FILE, `Authorization: Bearer ${token}\n`]]));
+  return { path: join(folder.path, HEADER_FILE), [Symbol.dispose]: () => folder.remove() };
 }
 
 async function planOf(options: Options): Promise<LoadedPlan> {

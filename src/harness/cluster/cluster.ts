@@ -234,6 +234,8 @@ export interface DisasterRecovery {
 export interface LaunchedCluster extends Cluster {
   /** Toxiproxy's HTTP API; empty if there is none. `clientProxy` and `peerProxy` (proxies.ts) name its proxies. */
   readonly proxyUrl: string;
+  /** The bearer token for that API, which only Shopify's proxy in a container has. It is a secret. */
+  readonly proxyToken?: string | undefined;
   /** The proxy and the other helpers that run on this host, as processes or in containers. */
   readonly helperPids?: readonly number[] | undefined;
   /** The members that currently run on this host, as processes or in containers. */

@@ -27,6 +27,8 @@ export interface Host {
   readonly events: ClusterEvents;
   /** In a cluster without proxies, `proxyUrl` is empty and `control` is null. */
   readonly proxyUrl: string;
+  /** See `LaunchedCluster.proxyToken`. */
+  readonly proxyToken?: string | undefined;
   readonly control: ProxyControl | null;
   /** Why the copy of a process's log has failed, or null. Absent if the processes write their log files themselves. */
   whyLogIncomplete?(name: string): string | null;

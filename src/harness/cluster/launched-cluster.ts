@@ -60,6 +60,7 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
   readonly namePrefix: string;
   readonly linkedMembers: readonly string[];
   readonly proxyUrl: string;
+  readonly proxyToken: string | undefined;
   readonly builds: ClusterBuilds;
   readonly logins: Logins | undefined;
   readonly tls: LaunchedCluster["tls"];
@@ -95,6 +96,7 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
     this.namePrefix = role.namePrefix;
     this.linkedMembers = host.instances.filter((each) => role.links.includes(each.role.name)).map(({ name }) => name);
     this.proxyUrl = host.proxyUrl;
+    this.proxyToken = host.proxyToken;
     this.builds = { initial, others, whyNoDiskFault: (fault) => host.whyNoDiskFault(fault) };
     this.logins = options.logins;
     this.tls = clientTlsOf(options);

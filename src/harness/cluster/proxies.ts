@@ -14,6 +14,9 @@ export interface ProxyControl {
   reset(): Promise<void>;
 }
 
+/** The variable that makes a server require a token: in the path for the embedded one, in a header for Shopify's. */
+export const TOKEN_VARIABLES = { path: "TOXIPROXY_TOKEN", header: "TOXIPROXY_AUTH_TOKEN" } as const;
+
 /** How to start a Toxiproxy server and connect to it. */
 export interface ProxyProgram {
   readonly name: string;

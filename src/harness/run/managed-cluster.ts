@@ -143,7 +143,7 @@ export class ManagedCluster implements Session {
       if (!isBookkeeping(event)) log(eventText(event));
     };
     this.journal = { nowNs, record };
-    const toxiproxy = new ToxiproxyClient(cluster.proxyUrl);
+    const toxiproxy = new ToxiproxyClient(cluster.proxyUrl, cluster.proxyToken);
     const { putLarge } = this.#filler;
     const { seed, topology } = plan;
     const { roundTrips = [] } = subject;

@@ -6,7 +6,7 @@ import { TargetError } from "./target.ts";
 
 /** The first error of Go, tsc, esbuild or Node. Their last line is only a count, a detail or a stack frame. */
 const PROGRAM_ERROR = /^\S+\.go:\d+:.*|inconsistent vendoring|^panic: .*|^.*\berror TS\d+:.*|\[ERROR\].*|^\w*Error\b.*/;
-/** npm prints the fields of its error first, then the cause, which it may wrap, and then its help and its log's path. */
+/** npm prints its error's fields first, then the cause, which it may wrap, and then its help and its log's path. */
 const NPM_ERROR =
   /^npm (?:error|ERR!) (?!(?:code|syscall|errno|path) )\S.*(?:\nnpm (?:error|ERR!) (?!A complete log)\S.*){0,2}/;
 const FIRST_ERROR = new RegExp(`${PROGRAM_ERROR.source}|${NPM_ERROR.source}`, "m");

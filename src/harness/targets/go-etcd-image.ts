@@ -20,10 +20,12 @@ import {
 const REPOSITORY = "gcr.io/etcd-development/etcd";
 /** The server's path in the official images. */
 export const OFFICIAL_PROGRAM = "/usr/local/bin/etcd";
+/** Names another repository, such as a mirror. */
+export const MIRROR_VARIABLE = "FAULTLINE_ETCD_IMAGE";
 
-/** The image of a release. FAULTLINE_ETCD_IMAGE names another repository, such as a mirror. */
+/** The image of a release. */
 export function officialImage(version: string, environment: NodeJS.ProcessEnv): string {
-  return `${environment["FAULTLINE_ETCD_IMAGE"] || REPOSITORY}:v${version}`;
+  return `${environment[MIRROR_VARIABLE] || REPOSITORY}:v${version}`;
 }
 
 /** The display name of a release that runs from `officialImage`. faultline cannot know what a mirror holds. */

@@ -11,7 +11,7 @@ const CATCH_UP_MS = 2;
 
 /**
  * Splits each chunk into pieces of `average_size` plus or minus `size_variation` bytes, and waits `delay` microseconds
- * after each. If that size is not positive, pieces are one byte (Shopify's server would recurse forever).
+ * after each. If that size is not positive, pieces are one byte (Shopify's 2.12 would recurse forever).
  */
 export const SLICER: ToxicKind = {
   type: "slicer",

@@ -370,6 +370,15 @@ test("the partition example covers both directions to every peer, and the health
   const proxies = "http://127.0.0.1:20000/proxies/{peer-n2-n1,peer-n1-n2,peer-n2-n3,peer-n3-n2}";
   assert.deepEqual(cut?.commands, [`curl '${proxies}' -d '{"enabled":false}'`]);
   assert.deepEqual(heal?.commands, [`curl '${proxies}' -d '{"enabled":true}'`]);
+  const proxyHeaderFile = "/tmp/my keys/proxy-header";
+  const guarded = hints({
+    members,
+    subject: "n2",
+    proxyUrl: "http://127.0.0.1:20000",
+    proxyHeaderFile,
+    etcdctl: false,
+  });
+  assert.deepEqual(guarded.at(-1)?.commands, [`curl -H '@${proxyHeaderFile}' '${proxies}' -d '{"enabled":true}'`]);
 });
 
 test("with mutual TLS, the examples connect, and the keys are removed even after kill -9", async (t) => {

@@ -1,19 +1,53 @@
-/** The fallback when the base image cannot be pulled. */
+/** The base image: one that the user names, and the fallback for the public one. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { inspectImage } from "../../../src/harness/runtimes/docker/images/build.ts";
 import { ensureBase } from "../../../src/harness/runtimes/docker/images/images.ts";
-import { engineFor, timeout } from "./support.ts";
+import { faultline } from "../../support/faultline.ts";
+import { temporaryFolder } from "../../support/resources.ts";
+import { buildTestImage, engineFor, timeout } from "./support.ts";
 
-test("if the base image cannot be pulled, a local one is built under its own name", { timeout }, async (t) => {
+const LOCAL = "faultline-base:local";
+const context = { environment: process.env, log: () => undefined, signal: new AbortController().signal };
+
+test("without the public image, a local one is built in place of one with another Node", { timeout }, async (t) => {
   const engine = await engineFor(t);
   if (engine === null) return;
-  // Nothing listens on this port of the engine's host.
-  const environment = { ...process.env, FAULTLINE_BASE_IMAGE: "127.0.0.1:9/absent:1" };
-  const signal = new AbortController().signal;
-  const options = { dockerode: engine.dockerode, environment, log: (text: string) => t.diagnostic(text), signal };
+  const { reference: base } = await ensureBase({ ...context, dockerode: engine.dockerode });
+  const stale = await buildTestImage(t, engine, "stale", `FROM ${base}\nLABEL local.base=1\nENV NODE_VERSION=20.0.0`);
+  await engine.dockerode.getImage(stale).tag({ repo: "faultline-base", tag: "local" });
+  // Whatever this engine has or can reach, the public image is to be missing.
+  const dockerode = {
+    getImage: (name: string) => engine.dockerode.getImage(name.startsWith("node:") ? "faultline-absent" : name),
+    pull: () => Promise.reject(new Error("no registry")),
+  };
+  const options = { ...context, dockerode, environment: { ...process.env, FAULTLINE_BASE_IMAGE: "" } };
   const { reference, id } = await ensureBase(options);
-  assert.equal(reference, "faultline-base:local");
-  assert.equal((await inspectImage(reference, options))?.id, id);
-  assert.equal(await inspectImage("127.0.0.1:9/absent:1", options), null);
+  assert.equal(reference, LOCAL);
+  assert.notEqual(id, (await inspectImage(stale, options))?.id);
+  assert.ok((await inspectImage(LOCAL, options))?.content.includes(`NODE_VERSION=${process.versions.node}`));
+});
+
+test("a named base image that is missing or cannot build is an error that says why", { timeout }, async (t) => {
+  const engine = await engineFor(t);
+  if (engine === null) return;
+  const { reference: base } = await ensureBase({ ...context, dockerode: engine.dockerode });
+  // Nothing listens on this port of the engine's host.
+  const settings = "npm_config_registry=http://127.0.0.1:9 npm_config_fetch_retries=0 npm_config_offline=false";
+  const isolated = await buildTestImage(
+    t,
+    engine,
+    "isolated",
+    `FROM ${base}\nENV ${settings} npm_config_cache=/tmp/npm`,
+  );
+  for (const [image, message] of [
+    ["127.0.0.1:9/absent:1", /\n127\.0\.0\.1:9\/absent:1, which FAULTLINE_BASE_IMAGE names, is not in the Docker/],
+    [isolated, /\ncannot build faultline-etcd-ts:\w+: .*npm ci .*; npm error .*ECONNREFUSED 127\.0\.0\.1:9\n$/],
+  ] as const) {
+    t.mock.property(process, "env", { ...process.env, FAULTLINE_BASE_IMAGE: image });
+    const { code, stderr } = await faultline("up", "--runtime", "docker", "--out", temporaryFolder(t));
+    assert.equal(code, 69, stderr);
+    assert.match(stderr, message);
+    assert.ok(!stderr.includes("\x1b"), stderr);
+  }
 });

@@ -56,7 +56,7 @@ test("an upgrade to a build that panics at once fails for that crash, and keeps 
   assert.match(readFileSync(join(folder, "logs", "n1.log"), "utf8"), /^panic: the new build is broken$/m);
 });
 
-nightlyTest("a member or a proxy that exits at the launch is reported with its last words", { timeout }, async (t) => {
+nightlyTest("a member or a proxy that exits at the launch is reported with what it printed", { timeout }, async (t) => {
   const engine = await engineFor(t);
   if (engine === null) return;
   const image = await panickingImage(t, engine);

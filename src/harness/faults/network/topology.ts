@@ -30,7 +30,7 @@ export async function applyTopology(
   if (topology.leader !== undefined) await moveLeaderTo(topology.leader, cluster, topology, signal);
   const links = linksBetweenSites(cluster, topology);
   if (links.length === 0) return [];
-  const toxiproxy = new ToxiproxyClient(cluster.proxyUrl);
+  const toxiproxy = new ToxiproxyClient(cluster.proxyUrl, cluster.proxyToken);
   const rttsMs = links.map(({ rttMs }) => rttMs);
   try {
     const isEmbedded = await toxiproxy.isEmbedded();

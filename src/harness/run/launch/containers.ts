@@ -45,7 +45,7 @@ export async function findContainers(options: RuntimeOptions): Promise<Runtime> 
     target,
     others,
     proxy: await findProxyImage(options.proxy, imageOptions),
-    connect: (url: string) => new ToxiproxyClient(url),
+    connect: (url: string, token: string | undefined) => new ToxiproxyClient(url, token),
     resources: { ...options.resources, dataMegabytes: options.resources.dataMegabytes ?? disks?.megabytes ?? null },
     keepData: options.keep,
   };

@@ -474,7 +474,7 @@ function controllerOf(
   load: Omit<InjectionOptions, "kinds" | "cluster" | "toxiproxy" | "seed">,
 ): FaultController | null {
   if (launched === null) return null;
-  const toxiproxy = new ToxiproxyClient(launched.proxyUrl);
+  const toxiproxy = new ToxiproxyClient(launched.proxyUrl, launched.proxyToken);
   const { seed, topology, proxy } = plan;
   return new FaultController({
     kinds: registry.faults,

@@ -6,7 +6,7 @@ import { authority } from "../../../base/authority.ts";
 import { DISK_HOOKS_VARIABLE, hookFileName } from "../../cluster/disks/disk-hooks.ts";
 import { PROXY_NAME } from "../../cluster/host.ts";
 import type { ClusterOptions } from "../../cluster/options.ts";
-import type { ProxyControl } from "../../cluster/proxies.ts";
+import { type ProxyControl, TOKEN_VARIABLES } from "../../cluster/proxies.ts";
 import type { Instance } from "../../cluster/roles/role.ts";
 import type { Command } from "../../cluster/supervisor.ts";
 import type { Resources } from "../../model/plan.ts";
@@ -40,7 +40,7 @@ export const RESTORE_PART = "restore";
 export interface DockerLaunchOptions extends ClusterOptions {
   readonly engine: Engine;
   readonly proxy: ProxyImage;
-  readonly connect: (url: string) => ProxyControl;
+  readonly connect: (url: string, token: string | undefined) => ProxyControl;
   /**
    * The containers' resource limits. The members' volumes are sized by `resources.dataMegabytes`, not by
    * `disks.megabytes`.
@@ -56,10 +56,12 @@ export class ClusterLayout {
   /** The members as the harness reaches them: their client ports are those published on the engine's host. */
   readonly instances: readonly Instance[];
   readonly proxyUrl: string;
+  /** See `LaunchedCluster.proxyToken`. */
+  readonly proxyToken: string | undefined;
   readonly #options: DockerLaunchOptions;
   readonly #proxyPort: number;
-  /** The first part of every path of the proxy's API. Null if the proxy cannot require one. */
-  readonly #proxyToken: string | null;
+  /** What the proxy's API requires of every request. */
+  readonly #token: string = randomBytes(TOKEN_BYTES).toString("hex");
   readonly #owner: Owner;
   /** The disk hooks' volume and its mount point, if needed. It is separate because a member's own disk may be full. */
   readonly #sharedVolumes: readonly (readonly [string, string])[];
@@ -80,8 +82,9 @@ export class ClusterLayout {
         listenPeerUrl: `http://0.0.0.0:${node.peerPort}`,
       },
     }));
-    this.#proxyToken = options.proxy.takesToken ? randomBytes(TOKEN_BYTES).toString("hex") : null;
-    this.proxyUrl = `http://${authority(address, proxyPort)}${this.#proxyToken === null ? "" : `/${this.#proxyToken}`}`;
+    const isInPath = options.proxy.tokenIn === "path";
+    this.proxyUrl = `http://${authority(address, proxyPort)}${isInPath ? `/${this.#token}` : ""}`;
+    this.proxyToken = isInPath ? undefined : this.#token;
     this.#options = options;
     this.#proxyPort = proxyPort;
     this.#sharedVolumes = options.disks?.injectable === true ? [[`${topology.proxyContainer}-hooks`, HOOKS_DIR]] : [];
@@ -142,7 +145,7 @@ export class ClusterLayout {
       name: proxyContainer,
       image: proxy.image,
       command: proxy.command(PROXY_API_PORT, seed),
-      environment: this.#proxyToken === null ? {} : { TOXIPROXY_TOKEN: this.#proxyToken },
+      environment: { [TOKEN_VARIABLES[proxy.tokenIn]]: this.#token },
       labels: labelsOf(this.#owner, PROXY_NAME),
       networks: members.map((member) => ({ name: member.objectName, aliases: proxyAliases(member, this.topology) })),
       ports,

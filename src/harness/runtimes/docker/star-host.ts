@@ -53,6 +53,7 @@ class StarHost implements Host {
   readonly instances: readonly Instance[];
   readonly events: ClusterEvents = new ClusterEvents();
   readonly proxyUrl: string;
+  readonly proxyToken: string | undefined;
   readonly control: ProxyControl;
   readonly disks: DockerDisks;
   /** The proxy's process, once it runs on this host. */
@@ -78,7 +79,8 @@ class StarHost implements Host {
     this.#ports = ports;
     this.instances = layout.instances;
     this.proxyUrl = layout.proxyUrl;
-    this.control = options.connect(this.proxyUrl);
+    this.proxyToken = layout.proxyToken;
+    this.control = options.connect(this.proxyUrl, this.proxyToken);
     this.disks = new DockerDisks(options.engine, proxyContainer);
     this.#proxyLog = this.#logFile(PROXY_NAME, proxyContainer);
   }

@@ -9,7 +9,7 @@ import { MemberFailpoints } from "../../cluster/failpoints.ts";
 import { ClusterEvents, HELPER_GRACE_MS, type Host, PROXY_NAME, type Slot } from "../../cluster/host.ts";
 import type { ClusterOptions } from "../../cluster/options.ts";
 import { memberDataDir, memberLogFile } from "../../cluster/paths.ts";
-import { localUrl, type ProxyControl, type ProxyProgram } from "../../cluster/proxies.ts";
+import { localUrl, type ProxyControl, type ProxyProgram, TOKEN_VARIABLES } from "../../cluster/proxies.ts";
 import { firstResponse } from "../../cluster/ready.ts";
 import { fileRoles } from "../../cluster/roles/file-roles.ts";
 import { reserveInstances, routesOf, withoutProxies } from "../../cluster/roles/layout.ts";
@@ -179,6 +179,8 @@ export abstract class LocalHost<S extends Slot & { readonly diskWriter: DiskWrit
     const helper = ManagedProcess.start({
       name: PROXY_NAME,
       command: proxy.command(proxyPort, seed),
+      // A token that the user has set for another Toxiproxy would lock faultline out of this one.
+      environment: { ...process.env, [TOKEN_VARIABLES.path]: undefined, [TOKEN_VARIABLES.header]: undefined },
       logFile: memberLogFile(runDir, PROXY_NAME),
       registry: this.registry,
     });

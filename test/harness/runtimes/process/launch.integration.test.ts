@@ -46,6 +46,8 @@ async function put(client: EtcdClient, value: string, options = {}): Promise<num
 }
 
 test("a cluster starts behind its proxies, serves, and stops cleanly", { timeout }, async (t) => {
+  // A token for another Toxiproxy must not reach this one.
+  t.mock.property(process, "env", { ...process.env, TOXIPROXY_TOKEN: "the-token-of-another-server" });
   const { cluster, runDir } = await launch(t);
   assert.deepEqual(
     cluster.members.map(({ name }) => name),

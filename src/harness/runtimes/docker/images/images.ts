@@ -1,16 +1,17 @@
 /** Finds or builds the images for members and for the proxy, and the base image under them. */
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { basename, dirname, join, resolve } from "node:path";
+import { basename, delimiter, dirname, join, resolve } from "node:path";
 import { assert } from "../../../../base/assert.ts";
 import { CommandFailure, onPath, runCommand } from "../../../host/exec.ts";
 import { faultlineVersion, PACKAGE_FOLDER } from "../../../host/package.ts";
 import type { LaunchedTarget, ProxyChoice, Target } from "../../../model/plan.ts";
 import { buildHash } from "../../../targets/build-hash.ts";
 import { architectureOptIn } from "../../../targets/command-line.ts";
-import { OFFICIAL_PROGRAM, officialImage } from "../../../targets/go-etcd-image.ts";
+import { MIRROR_VARIABLE, OFFICIAL_PROGRAM, officialImage } from "../../../targets/go-etcd-image.ts";
 import { describeFound, describeTarget, withHash } from "../../../targets/resolve.ts";
 import type { EngineImage, ImageBuilder, Program, TargetKind } from "../../../targets/target.ts";
+import { variable } from "../engine/config.ts";
 import { buildImage, builtImage, type InspectedImage, inspectImage, isContentTag, pullImage } from "./build.ts";
 import { ImageError, type ImageOptions, type ProxyImage } from "./model.ts";
 import { outputInImage } from "./run-command.ts";
@@ -22,7 +23,8 @@ const BASE_IMAGE = "node:26-bookworm-slim";
  * do not build on it.
  */
 const LOCAL_BASE_IMAGE = "faultline-base:local";
-const TOXIPROXY_IMAGE = "ghcr.io/shopify/toxiproxy:2.12.0";
+const TOXIPROXY_IMAGE = "ghcr.io/shopify/toxiproxy:2.13.0";
+const LOAD_ADVICE = "pull it where you can and load it (docker save, docker load)";
 const LOCAL_BASE_TIMEOUT_MS = 2 * 60_000;
 const LDD_TIMEOUT_MS = 10_000;
 const DOCKERFILE = "docker/Dockerfile";
@@ -113,38 +115,63 @@ export async function findProxyImage(choice: ProxyChoice, options: ImageOptions)
 }
 
 /**
- * Finds the base image: the one in the engine, or else the public one, or else one built from this host's Node. Rejects
- * with `ImageError`.
+ * Finds the base image. One that the user names is never replaced. The default is the public image, or else one with
+ * this host's Node, for which a registry that has failed before is not tried again. Rejects with `ImageError`.
  */
 export async function ensureBase(options: ImageOptions): Promise<Base> {
-  const reference = setting(options.environment["FAULTLINE_BASE_IMAGE"], BASE_IMAGE);
-  const found = await inspectImage(reference, options);
-  if (found !== null) return { reference, id: found.id };
-  const local = await inspectImage(LOCAL_BASE_IMAGE, options);
-  if (local !== null) return { reference: LOCAL_BASE_IMAGE, id: local.id };
-  const pullError = await pullImage(reference, options);
-  if (pullError !== null) return await makeLocalBase(reference, pullError, options);
-  const pulled = await inspectImage(reference, options);
-  if (pulled === null) throw new ImageError(`${reference} was pulled, but is not in this Docker engine`);
-  return { reference, id: pulled.id };
+  const named = await namedImage("FAULTLINE_BASE_IMAGE", options);
+  if (named !== null) return named;
+  const found = await inspectImage(BASE_IMAGE, options);
+  if (found !== null) return { reference: BASE_IMAGE, id: found.id };
+  const local = await currentLocalBase(options);
+  if (local !== null) return local;
+  const pulled = await ensurePulled(BASE_IMAGE, options);
+  return pulled === null ? await makeLocalBase(options) : { reference: BASE_IMAGE, id: pulled.id };
 }
 
-async function makeLocalBase(wanted: string, pullError: string, options: ImageOptions): Promise<Base> {
-  const { environment, log, signal } = options;
-  log(`${wanted} cannot be pulled (${pullError}): building ${LOCAL_BASE_IMAGE} from this host's Node`);
+/**
+ * The image that an environment variable names, with `tag` appended. Resolves with null if the variable is not set, and
+ * rejects with `ImageError` if the image is neither present nor can be pulled.
+ */
+async function namedImage(name: string, options: ImageOptions, tag = ""): Promise<Base | null> {
+  const value = variable(options.environment, name);
+  if (value === null) return null;
+  const reference = `${value}${tag}`;
+  const found = await ensurePulled(reference, options);
+  if (found !== null) return { reference, id: found.id };
+  throw new ImageError(
+    `${reference}, which ${name} names, is not in the Docker engine and cannot be pulled: ${LOAD_ADVICE}, or correct the variable`,
+  );
+}
+
+/** The fallback base image, unless it is missing or has another Node than this process. */
+async function currentLocalBase(options: ImageOptions): Promise<Base | null> {
+  const found = await inspectImage(LOCAL_BASE_IMAGE, options);
+  const isCurrent = found?.content.includes(`NODE_VERSION=${process.versions.node}`) === true;
+  return isCurrent ? { reference: LOCAL_BASE_IMAGE, id: found.id } : null;
+}
+
+async function makeLocalBase(options: ImageOptions): Promise<Base> {
+  const { log, signal } = options;
+  const refusal = (why: string): ImageError =>
+    new ImageError(
+      `${BASE_IMAGE} is not in the Docker engine and cannot be pulled or built: ${why}; ${LOAD_ADVICE}, or name another with FAULTLINE_BASE_IMAGE`,
+    );
+  log(`building ${LOCAL_BASE_IMAGE} from this host's Node`);
+  // The script takes the first Node on the PATH, which need not be the one that runs faultline.
+  const PATH = [dirname(process.execPath), options.environment["PATH"]].filter(Boolean).join(delimiter);
   try {
     const command = ["sh", join(packageRoot(), "docker", "local-base"), LOCAL_BASE_IMAGE];
+    const environment = { ...options.environment, PATH };
     await runCommand(command, { environment, signal, timeoutMs: LOCAL_BASE_TIMEOUT_MS });
   } catch (error) {
     signal.throwIfAborted();
-    if (!(error instanceof CommandFailure)) throw error;
-    throw new ImageError(
-      `${wanted} is not in the Docker engine and cannot be pulled or built: ${error.message}; pull it where you can and load it (docker save, docker load), or name another with FAULTLINE_BASE_IMAGE`,
-    );
+    throw error instanceof CommandFailure ? refusal(error.message) : error;
   }
-  const made = await inspectImage(LOCAL_BASE_IMAGE, options);
-  if (made === null) throw new ImageError(`${LOCAL_BASE_IMAGE} was built, but is not in this Docker engine`);
-  return { reference: LOCAL_BASE_IMAGE, id: made.id };
+  // The script leaves alone an image of that name which it has not built.
+  const made = await currentLocalBase(options);
+  if (made === null) throw refusal(`the engine has no ${LOCAL_BASE_IMAGE} with Node ${process.versions.node}`);
+  return made;
 }
 
 /**
@@ -163,26 +190,23 @@ async function binaryImage(
 }
 
 /**
- * Like `binaryImage`, but based on etcd's official image. Resolves with null if that cannot be pulled, or if it is not
- * in the engine and an image of that version was already built from a binary.
+ * Like `binaryImage`, but based on etcd's official image, or on that of the user's mirror. Resolves with null if
+ * `officialBase` does.
  */
 async function releaseImage(version: string, options: ImageOptions): Promise<string | null> {
-  const official = officialImage(version, options.environment);
-  let found = await inspectImage(official, options);
-  if (found === null) {
-    if ((await builtImage("etcd", version, options)) !== null) return null;
-    const pullError = await pullImage(official, options);
-    if (pullError !== null) options.log(`${official} cannot be pulled: ${pullError}`);
-    found = await inspectImage(official, options);
-  }
-  if (found === null) return null;
-  return await memberImageOn(
-    "etcd-official",
-    version,
-    { reference: official, id: found.id },
-    [OFFICIAL_PROGRAM],
-    options,
-  );
+  const base = (await namedImage(MIRROR_VARIABLE, options, `:v${version}`)) ?? (await officialBase(version, options));
+  return base && (await memberImageOn("etcd-official", version, base, [OFFICIAL_PROGRAM], options));
+}
+
+/**
+ * Resolves with null if the release's official image cannot be pulled, or if it is not in the engine and an image of
+ * that version was already built from a binary.
+ */
+async function officialBase(version: string, options: ImageOptions): Promise<Base | null> {
+  const reference = officialImage(version, {});
+  const isReplaced = (await builtImage("etcd", version, options)) !== null;
+  const found = await (isReplaced ? inspectImage : ensurePulled)(reference, options);
+  return found && { reference, id: found.id };
 }
 
 /** Like `binaryImage`, on top of an image in which `server` starts the server. */
@@ -202,19 +226,19 @@ export async function embeddedProxyImage(options: ImageOptions): Promise<ProxyIm
   return {
     image: await serverImage("toxiproxy", options),
     name: "embedded toxiproxy",
-    takesToken: true,
+    tokenIn: "path",
     command: (port, seed) => ["-host", "0.0.0.0", "-port", String(port), "-seed", String(seed)],
   };
 }
 
 /** Shopify's Toxiproxy, which does not use the run's seed. */
 async function shopifyProxyImage(options: ImageOptions): Promise<ProxyImage> {
-  const image = setting(options.environment["FAULTLINE_TOXIPROXY_IMAGE"], TOXIPROXY_IMAGE);
+  const image = (await namedImage("FAULTLINE_TOXIPROXY_IMAGE", options))?.reference ?? TOXIPROXY_IMAGE;
   if ((await ensurePulled(image, options)) === null)
     throw new ImageError(
       "Shopify's Toxiproxy image is not in the Docker engine and cannot be pulled: name another with FAULTLINE_TOXIPROXY_IMAGE, or use --proxy embedded",
     );
-  return { image, name: "toxiproxy", takesToken: false, command: (port) => ["-host=0.0.0.0", `-port=${port}`] };
+  return { image, name: "toxiproxy", tokenIn: "header", command: (port) => ["-host=0.0.0.0", `-port=${port}`] };
 }
 
 /** Every build gets this package's Dockerfile, so that two compared builds have the same Node with the same options. */
@@ -337,10 +361,6 @@ function locate(program: string, environment: NodeJS.ProcessEnv): string {
   const found = program.includes("/") ? resolve(program) : onPath(program, environment);
   if (found === null) throw new ImageError(`${program} is not on the PATH: name it with --target etcd=BINARY`);
   return found;
-}
-
-function setting(value: string | undefined, fallback: string): string {
-  return value === undefined || value === "" ? fallback : value;
 }
 
 function text(name: string, content: string): TarFile {

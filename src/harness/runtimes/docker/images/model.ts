@@ -17,8 +17,11 @@ export interface ProxyImage {
   readonly image: string;
   /** The proxy's name in the report. */
   readonly name: string;
-  /** Whether it keeps its API behind the token in TOXIPROXY_TOKEN. Shopify's has no login of any kind. */
-  readonly takesToken: boolean;
+  /**
+   * Where a request to its API has the token: as the first part of the path, or as a bearer token in the header. Before
+   * 2.13, Shopify's ignores both its variable and the header.
+   */
+  readonly tokenIn: "path" | "header";
   /** The arguments that make the proxy serve its API on `port`, on all interfaces. */
   readonly command: (port: number, seed: number) => readonly string[];
 }

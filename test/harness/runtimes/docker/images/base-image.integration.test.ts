@@ -8,10 +8,11 @@ import { NO_DOWNLOADS } from "../../../../support/no-downloads.ts";
 
 const PUBLIC = "node:26-bookworm-slim";
 const LOCAL = "faultline-base:local";
+const THIS_NODE = [`NODE_VERSION=${process.versions.node}`];
 
-/** Runs `ensureBase` on a mock engine that has `images` (name to labels) and can pull those in `registry`. */
+/** Runs `ensureBase` on a mock engine that has `images` (name to variables) and can pull those in `registry`. */
 async function baseOf(
-  images: Record<string, object>,
+  images: Record<string, readonly string[]>,
   registry: readonly string[] = [],
   named: NodeJS.ProcessEnv = {},
 ): Promise<{ readonly base: string | null; readonly messages: string }> {
@@ -19,22 +20,23 @@ async function baseOf(
     getImage: (name: string) => ({
       inspect: async () => {
         if (images[name] === undefined) throw Object.assign(new Error("no such image"), { statusCode: 404 });
-        return { Id: `sha256:${name}`, Config: { Labels: images[name] } };
+        return { Id: `sha256:${name}`, Config: { Env: images[name] } };
       },
     }),
     pull: async (name: string) => {
       if (!registry.includes(name)) throw new Error("no such host");
-      images[name] = {};
+      images[name] = [];
       return Readable.from(['{"status":"Pulled"}\n']);
     },
   };
   const messages: string[] = [];
-  // With an empty PATH, building a local base image fails.
+  // Without `sh` on the PATH, no local base image is built.
   const environment = { ...NO_DOWNLOADS, PATH: "/nowhere", HOME: "/nowhere", ...named };
   const log = (text: string): void => void messages.push(text);
   const options = { dockerode, environment, log, signal: new AbortController().signal } as unknown as ImageOptions;
   const base = await ensureBase(options).catch((error: unknown) => {
     assert.ok(error instanceof ImageError);
+    log(error.message);
     return null;
   });
   if (base !== null) assert.equal(base.id, `sha256:${base.reference}`);
@@ -42,20 +44,33 @@ async function baseOf(
 }
 
 test("the public image is used if present or pullable, and a local base only under its own name", async () => {
-  assert.deepEqual(await baseOf({ [PUBLIC]: {}, [LOCAL]: { "local.base": "1" } }), { base: PUBLIC, messages: "" });
+  assert.deepEqual(await baseOf({ [PUBLIC]: [], [LOCAL]: THIS_NODE }), { base: PUBLIC, messages: "" });
   assert.equal((await baseOf({}, [PUBLIC])).base, PUBLIC);
-  assert.equal((await baseOf({ [LOCAL]: { "local.base": "1" } })).base, LOCAL);
+  assert.deepEqual(await baseOf({ [LOCAL]: THIS_NODE }), { base: LOCAL, messages: "" });
 });
 
 test("a local base is built if the public image cannot be pulled, whatever release 0.1.0 left in the engine", async () => {
   assert.match(
-    (await baseOf({ "node:20-bookworm-slim": { "local.base": "1" } })).messages,
-    /\nnode:26-bookworm-slim cannot be pulled .*building faultline-base:local/,
+    (await baseOf({ "node:20-bookworm-slim": THIS_NODE })).messages,
+    /\nnode:26-bookworm-slim cannot be pulled: .*\nbuilding faultline-base:local/,
   );
 });
 
-test("an image named by FAULTLINE_BASE_IMAGE is used whatever its origin", async () => {
+test("a local base with another Node is not used, even if it cannot be built again", async () => {
+  for (const variables of [["NODE_VERSION=20.20.2"], [`${THIS_NODE}0`], []]) {
+    assert.equal((await baseOf({ [LOCAL]: variables }, [PUBLIC])).base, PUBLIC);
+    const { base, messages } = await baseOf({ [LOCAL]: variables });
+    assert.equal(base, null);
+    assert.match(messages, /\nbuilding faultline-base:local .*\n.* has no faultline-base:local with Node \d/);
+  }
+});
+
+test("an image named by FAULTLINE_BASE_IMAGE is used, pulled or refused, whatever else the engine has", async () => {
   const environment = { FAULTLINE_BASE_IMAGE: "mine" };
-  assert.equal((await baseOf({ mine: { "local.base": "1" } }, [], environment)).base, "mine");
-  assert.equal((await baseOf({}, ["mine"], environment)).base, "mine");
+  const others = { [PUBLIC]: [], [LOCAL]: THIS_NODE };
+  assert.deepEqual(await baseOf({ ...others, mine: [] }, [], environment), { base: "mine", messages: "" });
+  assert.equal((await baseOf({ ...others }, ["mine"], environment)).base, "mine");
+  const { base, messages } = await baseOf({ ...others }, [], environment);
+  assert.equal(base, null);
+  assert.match(messages, /no such host\nmine, which FAULTLINE_BASE_IMAGE names, is not in the Docker engine/);
 });

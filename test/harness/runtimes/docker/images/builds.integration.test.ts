@@ -1,4 +1,4 @@
-/** The images of other builds of etcd-ts, in a mock engine. */
+/** The images of other builds of etcd-ts and of releases of Go etcd, in a mock engine. */
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -7,6 +7,8 @@ import { test } from "node:test";
 import type Dockerode from "dockerode";
 import { findMemberImage } from "../../../../../src/harness/runtimes/docker/images/images.ts";
 import { TARGET_KINDS } from "../../../../../src/harness/targets/catalogue.ts";
+import { GO_ETCD } from "../../../../../src/harness/targets/go-etcd.ts";
+import { NO_DOWNLOADS } from "../../../../support/no-downloads.ts";
 import { temporaryDirectory } from "../../../cluster/support.ts";
 
 /** `tags` are its images, oldest first. */
@@ -57,4 +59,18 @@ test("builds with one path and version share an image only if they are equal, an
     images.push(await image());
   }
   assert.deepEqual([...tags], images);
+});
+
+test("a mirror of etcd's releases is pulled or refused, although an image was built from the binary", async (t) => {
+  const tags = new Set(["faultline-etcd:earlier"]);
+  const pull = async (tag: string): Promise<Readable> => {
+    if (tag !== "mirror/etcd:v3.6.4") throw new Error("manifest unknown");
+    tags.add(tag);
+    return Readable.from([]);
+  };
+  const environment = { ...NO_DOWNLOADS, HOME: "/nowhere", FAULTLINE_ETCD_IMAGE: "mirror/etcd" };
+  const options = { dockerode: { ...engineWith(tags), pull }, environment, log() {}, signal: t.signal };
+  const find = (version: string) => findMemberImage(GO_ETCD.parse(`etcd@${version}`), TARGET_KINDS, options);
+  assert.equal((await find("3.6.4")).label, "etcd 3.6.4 (image mirror/etcd:v3.6.4)");
+  await assert.rejects(find("3.6.5"), /mirror\/etcd:v3\.6\.5, which FAULTLINE_ETCD_IMAGE names, is not in/);
 });
