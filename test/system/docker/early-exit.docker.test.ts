@@ -51,7 +51,7 @@ test("an upgrade to a build that panics at once fails for that crash, and keeps 
     duration: "1s",
   };
   const { code, output, folder } = await run(t, engine, `${PLAN}faults: [${JSON.stringify(upgrade)}]`, "--trust");
-  assert.equal(code, 2, output);
+  assert.equal(code, 1, output);
   assert.match(output, /FAIL .*the new build is broken/);
   assert.match(readFileSync(join(folder, "logs", "n1.log"), "utf8"), /^panic: the new build is broken$/m);
 });
