@@ -3,8 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { inspectImage } from "../../../src/harness/runtimes/docker/images/build.ts";
 import { ensureBase } from "../../../src/harness/runtimes/docker/images/images.ts";
-import { faultline } from "../../support/faultline.ts";
-import { temporaryFolder } from "../../support/resources.ts";
+import { Workspace } from "../../support/faultline.ts";
 import { buildTestImage, engineFor, timeout } from "./support.ts";
 
 const LOCAL = "faultline-base:local";
@@ -40,12 +39,16 @@ test("a named base image that is missing or cannot build is an error that says w
     "isolated",
     `FROM ${base}\nENV ${settings} npm_config_cache=/tmp/npm`,
   );
+  const environment = { ...process.env };
+  t.mock.property(process, "env", environment);
+  const place = new Workspace();
+  t.after(() => place.remove());
   for (const [image, message] of [
     ["127.0.0.1:9/absent:1", /\n127\.0\.0\.1:9\/absent:1, which FAULTLINE_BASE_IMAGE names, is not in the Docker/],
     [isolated, /\ncannot build faultline-etcd-ts:\w+: .*npm ci .*; npm error .*ECONNREFUSED 127\.0\.0\.1:9\n$/],
   ] as const) {
-    t.mock.property(process, "env", { ...process.env, FAULTLINE_BASE_IMAGE: image });
-    const { code, stderr } = await faultline("up", "--runtime", "docker", "--out", temporaryFolder(t));
+    environment["FAULTLINE_BASE_IMAGE"] = image;
+    const { code, stderr } = await place.run("--runtime", "docker").ended;
     assert.equal(code, 69, stderr);
     assert.match(stderr, message);
     assert.ok(!stderr.includes("\x1b"), stderr);
