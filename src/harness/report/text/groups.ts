@@ -45,7 +45,9 @@ export function groupName(
 ): string {
   const names = namesText(members);
   if (members.length < group.members.length) return names;
-  if (isRest(group, period) && group.side === "others") return SIDE_NAMES.others;
+  // After a list of members that were hit in turn, "the others" would seem to be further members.
+  if (isRest(group, period) && group.side === "others")
+    return haveChangedSides(group) ? "those not hit at the time" : SIDE_NAMES.others;
   if (haveChangedSides(group) || haveJoinedOrLeft(group)) return names;
   if (isRest(group, period)) return REST_NAME;
   return group.side === "hit" ? `${names} (hit by ${period.summary.faults.length === 1 ? "the" : "a"} fault)` : names;

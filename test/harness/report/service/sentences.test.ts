@@ -111,7 +111,7 @@ test("a repeating fault is told by whom it hit at the time", () => {
   }));
   assert.equal(
     sentencesOf({ faults })[0],
-    "During kill (6.02 s in all), n2 and n3 (each while hit) served no linearizable reads, serializable reads, writes or watch events; the others kept serving.",
+    "During kill (6.02 s in all), n2 and n3 (each while hit) served no linearizable reads, serializable reads, writes or watch events; those not hit at the time kept serving.",
   );
 });
 
