@@ -73,3 +73,42 @@ test("a sole member may call a revision future while it applies that revision in
   assert.equal(failure, null, failure?.text);
   assert.ok((coverage["reads before a committed revision"] ?? 0) > 0, JSON.stringify(coverage));
 });
+
+test("a member that has just become the only one reads after the entries that its removed leader has applied", async () => {
+  // The bug: it served reads between the slices of such an entry, as if no client could have seen that.
+  const cut = { kind: "isolate", target: "subject", direction: "both", holds: false } as const;
+  const aim = {
+    kind: "aim",
+    at: "committed change",
+    strikes: [cut],
+    probability: 1,
+    times: 1,
+    delayMs: 0,
+    lastsMs: null,
+  } as const;
+  const burst = { kind: "burst", target: 1, of: "reads" } as const;
+  const faults = [
+    { atMs: 1_500, durationMs: 1, fault: { kind: "transfer", target: 0 } as const },
+    { atMs: 2_000, durationMs: 3_000, fault: aim },
+    { atMs: 2_500, durationMs: 1, fault: { kind: "membership", change: "remove", leader: true, via: 0 } as const },
+    { atMs: 2_500, durationMs: 1, fault: { kind: "burst", target: 0, of: "writes" } as const },
+    { atMs: 2_950, durationMs: 1, fault: burst },
+  ].map((fault, number) => ({ ...fault, number }));
+  const base = sliced(0);
+  for (let seed = 1; seed <= 6; seed++) {
+    const { failure, coverage } = await simulate({
+      ...base,
+      seed,
+      members: 2,
+      electionMs: 500,
+      network: { ...base.network, delayMs: 20 },
+      disk: { ...base.disk, syncMs: 10 },
+      slices: { knobs: { ...KNOBS, slice: ONE_KEY }, pauseMs: 0.5, crashProbability: 0, everyMs: 20 },
+      faults,
+      healMs: 4_000,
+      endMs: 4_000,
+    });
+    assert.equal(failure, null, `seed ${seed}: ${failure?.text}`);
+    assert.equal(coverage["members removed"], 1);
+  }
+});

@@ -86,6 +86,8 @@ export class Member {
   #connectionLostMs = Number.NEGATIVE_INFINITY;
   #leaderChangesTotal = 0;
   #loggedDowngrade: string | null = null;
+  /** While this member leads without any peer: the last index that a former member can have. Otherwise null. */
+  #sharedIndex: number | null = null;
 
   constructor(options: MemberOptions) {
     this.#options = options;
@@ -477,11 +479,25 @@ export class Member {
     this.#reads.applied(applyLoop.applied);
     // A linearizable read must normally wait for a large committed entry, which another member may have applied and
     // acknowledged already. If there is no other member, no client has seen the entry, so the read can precede it.
-    if (applyLoop.isBetweenSlices && applyLoop.isSoleMember) this.#reads.release("client");
+    if (this.#appliesAlone() && applyLoop.isBetweenSlices) this.#reads.release("client");
     // Keepalives must not wait for large writes, which can take longer than a TTL.
     const queued = applyLoop.backlog.at(-1);
     if (queued !== undefined && applyLoop.appliedTerm === this.#leadership.term)
       this.#reads.release("leadership", queued.index);
+  }
+
+  /**
+   * Whether no other member has the entries that are yet to be applied. Being the only member is not enough: one that
+   * was just removed may have applied and acknowledged entries after its removal.
+   */
+  #appliesAlone(): boolean {
+    const { applyLoop } = this.#loop;
+    if (!applyLoop.isSoleMember || this.#leadership.role !== "leader") this.#sharedIndex = null;
+    else if (this.#sharedIndex === null) {
+      const { peers, lastIndex } = this.#loop.status;
+      if (peers.length === 0) this.#sharedIndex = lastIndex;
+    }
+    return this.#sharedIndex !== null && applyLoop.applied >= this.#sharedIndex;
   }
 
   #turnEnded(ready: Ready): void {
