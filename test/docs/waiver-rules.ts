@@ -208,7 +208,7 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
       "Every crash in the run must be a known failure.",
       "A fault that was already unverified or could not be healed before the first crash still makes the run INCONCLUSIVE.",
       "A check that had nothing to examine still makes the run INCONCLUSIVE if the load had ended before the first crash.",
-      "If a member that did not crash fails to respond after the load, although the running members have a quorum, its missing data still makes the run INCONCLUSIVE.",
+      "If a member that did not crash fails to respond after the load, although the running members have a quorum, its missing data still makes the run INCONCLUSIVE. The members of a fault that could not be healed do not count as running.",
     ],
   },
   "after-known-failure": {

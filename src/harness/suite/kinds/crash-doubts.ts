@@ -14,7 +14,7 @@ export function doubtsBesideCrashes(events: readonly RunEvent[]): readonly Doubt
   if (first === undefined) return [];
   const earlier = events.filter(({ atNs }) => atNs < first.atNs - EXIT_DELAY_NS);
   const refusals = events.filter((event) => event.kind === "member-refused");
-  const down = new Set([...crashes, ...refusals].map(({ member }) => member));
+  const down = new Set([...[...crashes, ...refusals].map(({ member }) => member), ...membersOfUnhealed(events)]);
   const causes: DoubtCause[] = [];
   if (earlier.some(({ kind }) => kind === "fault-unproven")) causes.push("fault-unverified");
   if (earlier.some(({ kind }) => kind === "fault-unhealed")) causes.push("fault-unhealed");
@@ -24,13 +24,22 @@ export function doubtsBesideCrashes(events: readonly RunEvent[]): readonly Doubt
   return causes;
 }
 
+/** A fault that cannot be healed after a crash may leave its members down, as a replacement does without a quorum. */
+function membersOfUnhealed(events: readonly RunEvent[]): readonly string[] {
+  const unhealed = new Set(events.flatMap((event) => (event.kind === "fault-unhealed" ? event.fault : [])));
+  // Each occurrence of a repeating fault chooses its own members, and the last is the one that was not healed.
+  const injections = events.filter((event) => event.kind === "fault-injected");
+  return [...unhealed].flatMap((name) => injections.findLast(({ fault }) => fault === name)?.members ?? []);
+}
+
 /** Whether a member that is not `down` failed to respond after the load, although the running members had a quorum. */
 function isAnotherSilent(events: readonly RunEvent[], down: ReadonlySet<string>): boolean {
   const converged = events.find((event) => event.kind === "converged");
   if (converged === undefined) return false;
   const { revisions, atNs } = converged;
-  const others = Object.keys(revisions).filter((member) => !down.has(member));
-  if (!hasQuorumWithout(down.size, down.size + others.length)) return false;
+  const members = Object.keys(revisions);
+  const others = members.filter((member) => !down.has(member));
+  if (!hasQuorumWithout(members.length - others.length, members.length)) return false;
   const observations = events.filter((event) => event.kind === "observed").filter((event) => event.atNs >= atNs);
   return others.some(
     (member) => revisions[member] === -1 || observations.some(({ members }) => members[member] === null),

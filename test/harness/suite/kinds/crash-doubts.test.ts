@@ -29,3 +29,16 @@ test("a crash explains the silence of another member only if it took the quorum"
   assert.deepEqual(besideCrash(converged(7), { ...hashes(null), atNs: 5 * S }), []);
   assert.deepEqual(besideCrash(converged(-1), { ...CRASH, member: "n3" }), []);
 });
+
+test("a crash explains the silence of a member that a fault could no longer bring back", () => {
+  const injected = (member, second) => ({ atNs: second * S, kind: "fault-injected", fault: "f", members: [member] });
+  const unhealed = { atNs: 11 * S, kind: "fault-unhealed", fault: "f" };
+  const converged = (revisions) => ({ atNs: 20 * S, kind: "converged", revisions: { n1: -1, n2: -1, ...revisions } });
+  const replacing = [injected("n3", 1), injected("n2", 9), unhealed];
+  assert.deepEqual(besideCrash(...replacing, converged({ n3: -1 })), []);
+  assert.deepEqual(besideCrash(...replacing, converged({ n3: 7, n4: 7, n5: 7 })), []);
+  assert.deepEqual(besideCrash(...replacing, converged({ n3: -1, n4: 7, n5: 7 })), ["missing-data"]);
+  assert.deepEqual(besideCrash(injected("n2", 9), converged({ n3: 7 })), ["missing-data"]);
+  // An application's instance is no part of the quorum.
+  assert.deepEqual(besideCrash(injected("worker-1", 9), unhealed, converged({ n3: 7 })), ["missing-data"]);
+});
