@@ -8,6 +8,7 @@ import { pollUntil } from "../../../env/poll.ts";
 import type { ClusterBuilds } from "../../cluster/cluster.ts";
 import type { FaultContext } from "../fault.ts";
 import { DEFRAG_GATE, FAILPOINTS, type PointName } from "./failpoints.ts";
+import { requireMembers } from "./lost.ts";
 
 const GATE_METRIC = "etcd_server_feature_enabled";
 const REQUEST_TIMEOUT_MS = 2000;
@@ -59,6 +60,7 @@ async function defragGateOf(
 ): Promise<DefragGate> {
   if (!mayHaveDefragGate(cluster.builds)) return "no-gate";
   const read = async (): Promise<DefragGate | null> => {
+    requireMembers(cluster, [member]);
     const response = await cluster.httpGet(member, "/metrics", REQUEST_TIMEOUT_MS, interrupted);
     return response?.status === 200 ? defragGateIn(response.body.toString("latin1")) : null;
   };

@@ -74,7 +74,8 @@ interface Settled {
 export async function settle(context: Settling, driver: LoadDriver, shared: boolean): Promise<Settled> {
   const { cluster, checks, signal } = context;
   const { nowNs, record } = context.journal;
-  await verifyProxies(context);
+  // A member that has restarted without a quorum responds to nothing, and its probes would wait out their limits.
+  if (!(await hasLostStore(context))) await verifyProxies(context);
   const { behind, unserved } = await converge(context, shared ? driver.newestChange : null);
   // Without a quorum, no member serves a final read, or learns of the writes that its watchers still lack.
   const isStoreLost = await hasLostStore(context);

@@ -33,8 +33,13 @@ function choose(points: Points, responses: (string | null)[], seed = 1, interrup
     const text = responses.shift() ?? null;
     return text === null ? null : { status: 200, body: Buffer.from(text) };
   };
-  const cluster = { builds: { initial: buildOf(CHECKOUT), others: new Map() }, httpGet } as unknown as LaunchedCluster;
+  const cluster = clusterOf({ name: "n1", pid: 1, hasCrashed: false }, httpGet);
   return choosePoint([points].flat(), "n1", { cluster, prng: new Prng(seed), interrupted });
+}
+
+function clusterOf(member: object, httpGet: () => Promise<unknown>): LaunchedCluster {
+  const builds = { initial: buildOf(CHECKOUT), others: new Map() };
+  return { builds, members: [member], spares: [], httpGet } as unknown as LaunchedCluster;
 }
 
 /** The points of a defragmentation that these settings arm. Rejects if one of them cannot be reached. */
@@ -68,6 +73,12 @@ test("a silent member is asked again, and its gate is never guessed", async () =
   const points = ["defragBeforeCopy", "defragNonBlockBeforeCopy"] as const;
   assert.equal(await choose(points, [null, METRICS.on]), "defragNonBlockBeforeCopy");
   await assert.rejects(choose(points, [], 1, AbortSignal.abort()), /n1 does not serve \/metrics/);
+});
+
+test("a member that has crashed is not waited for", async (t) => {
+  const cluster = clusterOf({ name: "n1", pid: null, hasCrashed: true }, async () => assert.fail("it was asked"));
+  const context = { cluster, prng: new Prng(1), interrupted: t.signal };
+  await assert.rejects(choosePoint(["defragBeforeCopy"], "n1", context), /n1 has crashed and stays down/);
 });
 
 test("the plan failpoints arms every point of a defragmentation that a build reaches, and no other", async () => {
