@@ -79,11 +79,11 @@ export function allCases(other: string): readonly Case[] {
     throttledRun(other, "uncounted-quota", HIDDEN_LIMIT),
     throttledRun(other, "crowded-visible-quota", /host-stall/),
     throttledRun(other, "crowded-hidden-quota", /host-stall/),
-    // On a crowded host, nothing shows how much of a quota a store would have had.
-    ...Object.entries(QUOTA_RUNNERS).map(([name, { disturb, quota }]) => {
-      const burning = slowRun("burning", name);
-      return disturb && quota ? { ...burning, exitCodes: NO_PASS, says: /throughput/ } : burning;
-    }),
+    ...Object.keys(QUOTA_RUNNERS).map((runner) => ({
+      ...slowRun("burning", runner),
+      // On a crowded host, nothing shows the size of a hidden quota, and so whether the store has used it up.
+      ...(runner === "crowded-hidden-quota" && { exitCodes: [EXIT.inconclusive], says: /host-stall/ }),
+    })),
     // Beside busy neighbours, even a store that mostly sleeps may wait for a core.
     ...Object.entries(QUOTA_RUNNERS).flatMap(([name, { disturb }]) => (disturb ? [] : slowRun("sleeping", name))),
   ];
