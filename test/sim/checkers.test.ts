@@ -1,11 +1,12 @@
 /** The simulator's own checkers, fed with hand-written events, in cases that they once got wrong. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ClusterId, LogIndex, Revision, Term } from "../../src/base/ids.ts";
+import { type ClusterId, type LogIndex, NO_MEMBER, type Revision, type Term } from "../../src/base/ids.ts";
 import type { Configuration, Entry, MemberStatus } from "../../src/etcd/model.ts";
 import { encodeConfigData } from "../../src/etcd/raft/configuration.ts";
 import { LeadershipChecker } from "../../src/sim/checkers/leadership.ts";
 import { LeaseGuarantees } from "../../src/sim/checkers/lease-guarantees.ts";
+import { RaftMessages } from "../../src/sim/checkers/raft-messages.ts";
 import { RaftSafety } from "../../src/sim/checkers/raft-safety.ts";
 import { ReferenceModel } from "../../src/sim/checkers/reference-model.ts";
 import { scenarioOf } from "../../src/sim/scenario.ts";
@@ -116,7 +117,7 @@ test("a leader may lag a turn behind a later term that it has heard of, but may 
   ] as const) {
     const { world, safety } = new TwoVoters();
     const checker = new LeadershipChecker(world, safety, 2);
-    const machine = { number: N1, name: "n1", runningUs: 0, process: { isStopping: false } };
+    const machine = { number: N1, name: "n1", runningUs: 0, tap: { isReceiving: true } };
     const status = { identity: { member: memberId(N1) }, role: "leader", term: TERM, leader: memberId(N1) };
     checker.started(machine);
     checker.observed(machine, { configuration: BOTH }, status);
@@ -124,6 +125,47 @@ test("a leader may lag a turn behind a later term that it has heard of, but may 
     const addressed = { from: memberId(N2), to: memberId(N1), term: TERM + 1 };
     if (isHeard) checker.arrived(machine, { kind: "heartbeat", ...addressed, commit: 0, readRound: 0 });
     checker.observed(machine, { configuration: BOTH }, status);
+    assert.equal(world.failure?.kind, kind);
+  }
+});
+
+test("the time in which a voter must campaign begins once it has loaded its store", () => {
+  const { world, safety } = new TwoVoters();
+  const checker = new LeadershipChecker(world, safety, 2);
+  const machine = { number: N2, name: "n2" };
+  const status = { identity: { member: memberId(N2) }, role: "follower", term: TERM, leader: NO_MEMBER };
+  checker.started(machine);
+  for (const [runningMs, isReceiving, kind] of [
+    [0, false, undefined],
+    [3_500, false, undefined],
+    [4_000, true, undefined],
+    [7_000, true, undefined],
+    [7_001, true, "not live"],
+  ] as const) {
+    const now = { ...machine, runningUs: runningMs * 1000, tap: { isReceiving } };
+    checker.observed(now, { configuration: BOTH }, status);
+    assert.equal(world.failure?.kind, kind, `after ${runningMs} ms`);
+  }
+});
+
+test("the target of TimeoutNow may lack the leader's last entry only if it has moved on to a later term", () => {
+  for (const [term, kind] of [
+    [TERM + 1, undefined],
+    [TERM, "stale transfer"],
+  ] as const) {
+    const cluster = new TwoVoters();
+    const { world, safety } = cluster;
+    cluster.write(N1, noOp(3));
+    if (term > TERM) {
+      // n2 acknowledges the entry, and a leader of which n1 has not heard then replaces it.
+      cluster.write(N2, noOp(3));
+      safety.synced(N2);
+      const hardState = { term, vote: NO_MEMBER, commit: 2 };
+      safety.written(N2, { snapshot: null, hardState, entries: [noOp(3, term)] });
+      safety.synced(N2);
+    }
+    const message = { kind: "timeout-now", from: memberId(N1), to: memberId(N2), term: TERM };
+    new RaftMessages(world, safety, 2).sent(null, message);
     assert.equal(world.failure?.kind, kind);
   }
 });

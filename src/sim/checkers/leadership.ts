@@ -123,6 +123,8 @@ export class LeadershipChecker implements MemberObserver {
   }
 
   observed(machine: Observed, { configuration }: Member, status: MemberStatus): void {
+    // A member has no ticks while it loads its store, which may outlast a timeout, or once it shuts down.
+    if (!machine.tap.isReceiving) return;
     const timers = this.#timers[machine.number] as Timers;
     const before = timers.status;
     const isChanged = before?.role !== status.role || before.term !== status.term || before.leader !== status.leader;
@@ -136,8 +138,6 @@ export class LeadershipChecker implements MemberObserver {
     timers.status = status;
     timers.configuration = configuration;
     if (timers.granted.length > 0) this.#expectPermitted(machine, timers);
-    // A member that shuts down takes no more turns.
-    if (machine.process?.isStopping === true) return;
     if (status.role === "leader") this.#expectInOffice(machine, timers, status, configuration);
     else if (status.role === "follower") this.#expectWaiting(machine, timers, status, configuration);
   }

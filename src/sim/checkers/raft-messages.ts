@@ -156,7 +156,9 @@ export class RaftMessages implements MemberObserver {
   #handsOver(message: Kind<"timeout-now">): void {
     this.#of(message.to).asked.add(message.term);
     const { written } = this.#safety.logsOf(machineOf(message.from));
-    const { durable } = this.#safety.logsOf(machineOf(message.to));
+    const { durable, hardState } = this.#safety.logsOf(machineOf(message.to));
+    // The leader of a later term may have replaced what the target acknowledged. The target then ignores the message.
+    if ((hardState?.term ?? 0) > message.term) return;
     const last = written.lastIndex;
     const isComplete = durable.base.index >= last || durable.termAt(last) === written.termAt(last);
     this.#world.check(isComplete, "stale transfer", () => {

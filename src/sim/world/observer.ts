@@ -15,7 +15,11 @@ export interface Observed {
   readonly storage: MemberStorage | null;
   readonly process: { readonly isStopping: boolean } | null;
   /** What the member last told its transport. */
-  readonly tap: { readonly peers: ReadonlyMap<MemberId, readonly string[]>; readonly removed: ReadonlySet<MemberId> };
+  readonly tap: {
+    readonly peers: ReadonlyMap<MemberId, readonly string[]>;
+    readonly removed: ReadonlySet<MemberId>;
+    readonly isReceiving: boolean;
+  };
 }
 
 export interface MemberObserver {

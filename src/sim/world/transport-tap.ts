@@ -29,6 +29,11 @@ export class TransportTap {
     this.#rng = world.rng(`replay ${machine.number}`);
   }
 
+  /** Whether the member takes messages: it has loaded its store, and has not closed its transport. */
+  get isReceiving(): boolean {
+    return this.#handler !== null;
+  }
+
   /** Wraps the transport of a new process. */
   wrap(transport: ClusterTransport<Message>): ClusterTransport<Message> {
     this.#handler = null;
