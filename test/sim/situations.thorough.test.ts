@@ -1,6 +1,8 @@
 /** The seeds of the gate reach every situation at which the simulator aims. */
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { parse } from "yaml";
 import { applyEdit, NO_EDIT } from "../../src/sim/edit.ts";
 import type { Scenario } from "../../src/sim/model.ts";
 import { scenarioOf } from "../../src/sim/scenario.ts";
@@ -8,7 +10,7 @@ import { simulate } from "../../src/sim/simulation.ts";
 import { SITUATIONS, type Situation, situationOf } from "../../src/sim/situations.ts";
 import { strikeOf } from "../../src/sim/world/aim.ts";
 
-const GATE_SEEDS = 300;
+const GATE_SEEDS: number = parse(readFileSync("workloads/pull-request.yaml", "utf8")).simulation.seeds;
 
 function aimedAt({ faults }: Scenario): ReadonlySet<Situation> {
   return new Set(
