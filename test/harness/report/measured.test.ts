@@ -39,11 +39,6 @@ test("a partition gets three sentences, which the terminal, Markdown and the pag
     for (const sentence of sentences) assert.equal(output.split(sentence).length, 2, output);
 });
 
-test("the page keeps each number of the sentences on one line with its unit", () => {
-  const { markup } = firstScreen({ ...RUN, verdict: VERDICT }, { figure: null }).header;
-  assert.match(markup, /978\u00a0ms \(19\.6\u00a0% of writes/);
-});
-
 test("a delay over the whole phase is the baseline, and the partition on top of it is the fault", () => {
   const stretches = [
     { ...CALM, name: "delay", faults: ["delay"] },

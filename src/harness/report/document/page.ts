@@ -86,11 +86,8 @@ ${opening}${figure}${isNextFirst ? html`${steps}${sentences}` : null}${values}${
 ${isPass ? null : cautions}${isNextFirst ? null : steps}`;
 }
 
-/** A line must not break between a number and its unit. */
-const SPACE_BEFORE_UNIT = /(?<=\d) (?=%|(?:[nµm]?s|min|h)\b)/g;
-
 function measuredHtml(sentences: readonly string[]): Html | null {
-  const items = sentences.map((text) => html`<li>${text.replace(SPACE_BEFORE_UNIT, "\u00a0")}</li>`);
+  const items = sentences.map((text) => html`<li>${text}</li>`);
   return items.length === 0 ? null : html`<ul class="measured">${items}</ul>`;
 }
 
