@@ -7,7 +7,7 @@ import { Login } from "../client/login.ts";
 import type { Clock } from "../env/clock.ts";
 import type { StreamNetwork } from "../env/streams.ts";
 import type { MessageLimits } from "../grpc/messages.ts";
-import { badArguments } from "./errors.ts";
+import { badArguments, CommandError, ExitCode } from "./errors.ts";
 import { type Output, writeOutput } from "./output.ts";
 import { DEFAULT_TLS, type TlsFlags } from "./tls.ts";
 
@@ -86,7 +86,10 @@ export interface Access {
 }
 
 export interface GlobalFlags extends Access {
+  /** Without the spaces around each. An empty field stays, as an endpoint that cannot be reached. */
   readonly endpoints: readonly string[];
+  /** With those spaces, as Go's etcdctl takes them for `defrag` and the `endpoint` commands. */
+  readonly literalEndpoints: readonly string[];
   readonly commandTimeoutMs: number;
   readonly dialTimeoutMs: number;
   readonly messageLimits: MessageLimits;
@@ -135,7 +138,7 @@ export class Context {
   #open(texts: readonly string[], access: Access, healthChecks: boolean): EtcdClient {
     const { network, clock, prng } = this.world;
     const { commandTimeoutMs: timeoutMs, dialTimeoutMs, messageLimits } = this.flags;
-    const endpoints = texts.map((text) => this.urlOf(text, access));
+    const endpoints = dialable(texts).map((text) => this.urlOf(text, access));
     const shared = this.#shared.get(access) ?? { login: access.user === null ? undefined : new Login(access.user) };
     this.#shared.set(access, shared);
     if (endpoints.some((url) => parseEndpoint(url).secure)) shared.secureNetwork ??= this.#secureNetwork(access);
@@ -174,4 +177,14 @@ export class Context {
   close(): void {
     for (const client of this.#clients) client.close();
   }
+}
+
+/**
+ * Go's client never connects to an endpoint that is empty or has spaces around it, and so uses the others. Throws
+ * CommandError if there is no other.
+ */
+function dialable(texts: readonly string[]): readonly string[] {
+  const kept = texts.filter((text) => text !== "" && text === text.trim());
+  if (kept.length === 0 && texts.length > 0) throw new CommandError(ExitCode.ERROR, `"${texts[0]}" is not an endpoint`);
+  return kept;
 }

@@ -40,7 +40,7 @@ export function endpointHashKvCommand(): Command {
 export async function endpointsOf(context: Context, options: EndpointOptions): Promise<readonly string[]> {
   const endpoints = options.cluster
     ? (await context.client().cluster.memberList()).members.flatMap((member) => member.clientUrls)
-    : context.flags.endpoints;
+    : context.flags.literalEndpoints;
   if (endpoints.length === 0) throw new CommandError(ExitCode.BAD_ARGUMENTS, "no endpoint given");
   return endpoints;
 }

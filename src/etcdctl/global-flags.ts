@@ -56,14 +56,15 @@ export async function globalFlags(line: CommandLine, world: World, formats: read
   const serverName = discovery.allowsHttp ? "" : discovery.domain;
   const skipVerify = isOn("insecure-skip-tls-verify");
   const tls = tlsFlags({ ...files, skipVerify, serverName }, isOn("insecure-transport"));
-  const items = values.get("endpoints") as readonly string[] | undefined;
-  const listed = items?.map((item) => item.trim()).filter((item) => item !== "") ?? null;
-  const endpoints =
+  const listed = (values.get("endpoints") as readonly string[] | undefined) ?? null;
+  const literalEndpoints =
     discovery.domain === "" ? (listed ?? [DEFAULT_ENDPOINT]) : await discoverEndpoints(discovery, listed, world);
+  const endpoints = literalEndpoints.map((endpoint) => endpoint.trim());
   const token = text("auth-jwt-token");
   const user = token === "" ? await credentials(text("user"), text("password"), "Password: ", world) : { token };
   const messageLimits = { maxSendBytes, maxReceiveBytes };
-  return { endpoints, tls, user, commandTimeoutMs, dialTimeoutMs, messageLimits, format, hex: isOn("hex") };
+  const hex = isOn("hex");
+  return { endpoints, literalEndpoints, tls, user, commandTimeoutMs, dialTimeoutMs, messageLimits, format, hex };
 }
 
 /** As in Go's etcdctl, an empty variable counts as unset, and giving both the flag and its variable is an error. */

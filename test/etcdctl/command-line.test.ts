@@ -72,7 +72,7 @@ test("--endpoints accumulates, 0s lifts the dial timeout, and bad values are nam
 
 test("--endpoints and its variable are lines of CSV", async () => {
   const endpointsOf = async (ETCDCTL_ENDPOINTS: string) => (await flagsOf("", { ETCDCTL_ENDPOINTS })).endpoints;
-  for (const text of ['"a:1","b:2"', 'a:1," b:2"\r\n', "a:1, b:2,,", "\na:1,b:2\nc:3"]) {
+  for (const text of ['"a:1","b:2"', 'a:1," b:2"\r\n', "a:1, b:2", "\na:1,b:2\nc:3"]) {
     assert.deepEqual(await endpointsOf(text), ["a:1", "b:2"], text);
     const line = parseWords(program, ["--endpoints", text, '--endpoints="unix://x,""y"""']);
     const { endpoints } = await globalFlags(line, { environment: {} } as World, FORMATS);

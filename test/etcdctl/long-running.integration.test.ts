@@ -228,6 +228,20 @@ test("get --stream joins its chunks, and passes over an endpoint that is down", 
     assert.deepEqual(await run(`--endpoints ${list} get m/ --prefix -w json --stream`), expected);
 });
 
+test("an empty or padded endpoint fails the commands that ask each one, as in etcdctl 3.7.5", async () => {
+  const { endpoint } = source;
+  const exitOf = async (list: string, line: string) =>
+    (await start(["--endpoints", list, ...splitWords(line)], {}).result).exit;
+  for (const list of [`"${endpoint}",`, `"",${endpoint}`, `" ${endpoint} "`, `${endpoint}, ${endpoint}`]) {
+    for (const line of ["endpoint health", "endpoint status", "endpoint hashkv", "defrag"])
+      assert.equal(await exitOf(list, line), 1, `${line} on ${list}`);
+    for (const line of ["get k", "endpoint health --cluster"])
+      assert.equal(await exitOf(list, line), 0, `${line} on ${list}`);
+  }
+  assert.equal(await exitOf(",", "get k"), 1);
+  assert.equal(await exitOf(`${endpoint},`, `snapshot save ${join(folder, "refused.db")}`), 5);
+});
+
 test("the output is that of etcdctl 3.7 where 3.4 has another, and del waits unless it gets --range", async () => {
   const txn = begin("txn -w json");
   txn.stdin.end("\nput k v\n\n\n");
