@@ -1,11 +1,19 @@
-/** Finds the members that were not in the cluster, or not yet back in it, for all of an interval. */
+/** Finds the members that were not in the cluster, not yet back in it, or lost to it, for a part of an interval. */
 import { partitionPoint } from "../../base/partition-point.ts";
 import type { RunEvent } from "../model/events.ts";
+import { outsideKills } from "../model/outside-kills.ts";
 import type { NamedIntervalSummary } from "../model/samples.ts";
 import { type Interval, isHitIn, isWithin } from "./intervals.ts";
 import { REJOINING_NS } from "./splits.ts";
 
-type Changes = Pick<NamedIntervalSummary, "added" | "removed" | "rejoining">;
+type Changes = Pick<NamedIntervalSummary, "added" | "removed" | "crashed" | "killed" | "rejoining">;
+
+/** From a member's exit to its next start. `endNs` is infinite if there was none. */
+interface Downtime {
+  readonly member: string;
+  readonly startNs: number;
+  readonly endNs: number;
+}
 
 /** Returns a function from the intervals of one name to their changes. `members` are those at the start of the run. */
 export function memberChangesOf(
@@ -20,6 +28,11 @@ export function memberChangesOf(
   // A member that is replaced under its own name has load throughout, like one that restarts.
   const additions = byMember.flatMap(([first]) => (first && !members.includes(first.member) ? first : []));
   const removals = byMember.flatMap((all) => all.slice(-1).filter(({ kind }) => kind === "member-removed"));
+  const crashes = downtimesAfter(
+    events.filter((event) => event.kind === "member-exited").filter(({ crashed }) => crashed),
+    events,
+  );
+  const kills = downtimesAfter(outsideKills(events), events);
   const rejoiningIn = (interval: Interval): readonly (readonly [string, string])[] =>
     intervals
       .slice(
@@ -38,11 +51,33 @@ export function memberChangesOf(
       );
     // The gap before a new member's first success may reach into the next interval.
     const [added, removed] = [namesOf(additions, REJOINING_NS), namesOf(removals, 0)];
+    const [crashed, killed] = [downAtEnd(crashes, own), downAtEnd(kills, own)];
     const rejoining = [...new Map(own.flatMap(rejoiningIn))].map(([member, after]) => ({ member, after }));
     return {
       ...(added.length > 0 && { added }),
       ...(removed.length > 0 && { removed }),
+      ...(crashed.length > 0 && { crashed }),
+      ...(killed.length > 0 && { killed }),
       ...(rejoining.length > 0 && { rejoining }),
     };
   };
+}
+
+function downtimesAfter(
+  exits: readonly { readonly member: string; readonly atNs: number }[],
+  events: readonly RunEvent[],
+): readonly Downtime[] {
+  const starts = events.filter((event) => event.kind === "member-started");
+  return exits.map(({ member, atNs }) => {
+    const restart = starts.find((start) => start.member === member && start.atNs > atNs);
+    return { member, startNs: atNs, endNs: restart?.atNs ?? Infinity };
+  });
+}
+
+/** The members that were still down when one of the intervals ended. */
+function downAtEnd(downtimes: readonly Downtime[], intervals: readonly Interval[]): readonly string[] {
+  const lasting = downtimes.filter((down) =>
+    intervals.some(({ endNs }) => down.startNs < endNs && endNs <= down.endNs),
+  );
+  return [...new Set(lasting.map(({ member }) => member))];
 }

@@ -292,6 +292,9 @@ export interface NamedIntervalSummary extends IntervalSummary {
   /** The members that joined or left for good during the faults. Absent if none, and up to 0.10.0, like `rejoining`. */
   readonly added?: readonly string[];
   readonly removed?: readonly string[];
+  /** The members that were down at its end, after a crash or a kill from outside the plan. Absent like `added`. */
+  readonly crashed?: readonly string[];
+  readonly killed?: readonly string[];
   /** The members that other faults had hit until just before. `after` joins the names of those by "+". */
   readonly rejoining?: readonly { readonly member: string; readonly after: string }[];
 }

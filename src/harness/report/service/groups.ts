@@ -102,8 +102,8 @@ export function errorShareOf({ errors, requests }: Service): number {
 
 /**
  * How badly some members fared, as a list whose earlier items outweigh the later: violations, the time without each
- * service, whole seconds of staleness or lag, the time that errors amount to, whether any joined or left, and the
- * slowest median.
+ * service, whole seconds of staleness or lag, the time that errors amount to, whether any joined, left or was lost,
+ * and the slowest median.
  */
 export function harmOf(members: readonly MemberService[]): readonly number[] {
   const timeNs = (shareOf: (service: Service) => number): number =>

@@ -26,6 +26,10 @@ import { type Watch, watchesOf } from "./watches.ts";
 /** A class of read, all classes of write together, the requests of a workload, or the events of watches. */
 export type ServiceKind = OperationClass | "writes" | WorkloadSubject | "events";
 
+/** The fields of an interval that list such members. The first that lists a member describes it. */
+const MEMBER_CHANGES = ["crashed", "killed", "removed", "added"] as const;
+export type MemberChange = (typeof MEMBER_CHANGES)[number];
+
 /** The medians of the classes of write stand for all writes only if those classes had this share of the successes. */
 const MEDIAN_COVERAGE_MIN = 0.8;
 /** A healthy store on a busy host has shorter gaps and waits. */
@@ -56,8 +60,8 @@ export interface MemberService {
   readonly member: string | null;
   /** Set if a repeating fault hit the member only at times. It then has an entry for each side. */
   readonly side: Side | null;
-  /** Set if the member was in the cluster for only a part of the time. */
-  readonly change?: "added" | "removed";
+  /** Set if the member was in the cluster for only a part of the time, or went down unplanned and did not return. */
+  readonly change?: MemberChange;
   readonly durationNs: number;
   readonly requests: RequestMeasurements;
   /** Null without watchers, and if the run did not measure their latency by member. */
@@ -67,7 +71,7 @@ export interface MemberService {
 
 /** An interval with faults. The earliest releases stored only the window `during`, which has few of its fields. */
 interface FaultTime
-  extends Pick<NamedIntervalSummary, "classes" | "watchDelivery" | "durationNs" | "added" | "removed" | "rejoining"> {
+  extends Pick<NamedIntervalSummary, "classes" | "watchDelivery" | "durationNs" | MemberChange | "rejoining"> {
   readonly name: string;
   readonly loop: "open" | "closed";
   readonly faults: readonly string[];
@@ -104,7 +108,7 @@ export function memberServicesOf(summary: FaultSummary, samples: Samples, verdic
     const [only = null, ...others] = samples.timeline?.members ?? [];
     const member = others.length === 0 && watches.every((one) => one.member === only) ? only : null;
     const watch = member === null ? pooledWatchOf(summary) : watches[0];
-    return [serviceOf({ member, side: null, durationNs }, { outagesNs: {}, ...summary }, watch)];
+    return withChange(serviceOf({ member, side: null, durationNs }, { outagesNs: {}, ...summary }, watch), summary);
   }
   const asked = (places ?? []).filter(({ name, members }) => members.includes(name));
   const names = new Set([...asked.map(({ name }) => name), ...watches.map(({ member }) => member)]);
@@ -128,14 +132,15 @@ export function memberServicesOf(summary: FaultSummary, samples: Samples, verdic
 }
 
 /**
- * The gaps of a member that joined or left include the time without it, and a removal fails the requests that it meets.
- * Empty if nothing else is known of such a member.
+ * The gaps of a member that joined, left or stayed down include the time without it, which is no pause. A change of the
+ * membership also fails the requests that it meets. Empty if nothing else is known of such a member.
  */
-function withChange(member: MemberService, summary: FaultSummary): readonly MemberService[] {
-  const change = (["removed", "added"] as const).find((one) => summary[one]?.some((name) => name === member.member));
+function withChange(member: MemberService, summary: FaultSummary): MemberService[] {
+  const change = MEMBER_CHANGES.find((one) => summary[one]?.some((name) => name === member.member));
   if (change === undefined) return [member];
+  const isPlanned = change === "added" || change === "removed";
   const services = member.services.map((service): Service => {
-    const isChance = service.state === "stopped" && service.errors < ERRORS_MIN;
+    const isChance = isPlanned && service.state === "stopped" && service.errors < ERRORS_MIN;
     return { ...service, state: isChance ? "unproven" : service.state, pauseNs: null };
   });
   return services.every(({ state }) => state === "unproven") ? [] : [{ ...member, change, services }];

@@ -2,7 +2,7 @@
 import type { Side } from "../../model/sides.ts";
 import { ALL_OF } from "../service/baseline.ts";
 import type { ServiceGroup } from "../service/groups.ts";
-import type { MemberService } from "../service/members.ts";
+import type { MemberChange, MemberService } from "../service/members.ts";
 import type { FaultPeriod } from "../service/periods.ts";
 import { SIDE_NAMES } from "./sides.ts";
 
@@ -15,12 +15,19 @@ const NAMED_MAX = 3;
 const POOLED_NAME = "the cluster";
 /** The last group, if it is not exactly the side `others`. */
 const REST_NAME = "the rest";
+const CHANGE_NOTES: Readonly<Record<MemberChange, string>> = {
+  crashed: "crashed",
+  killed: "killed from outside",
+  removed: "removed",
+  added: "added",
+};
 
-/** A member is named with its side if it fared otherwise on the other one, and with its addition or removal. */
+/** A member is named with its side if it fared otherwise on the other one, and with how it came or went. */
 export function memberNames(members: readonly MemberService[]): readonly string[] {
   return [...Map.groupBy(members, ({ member }) => member)].map(([member, own]) => {
     const side = own.length === 1 ? own[0]?.side : null;
-    const note = own[0]?.change ?? (side ? whileText(side) : null);
+    const change = own[0]?.change;
+    const note = change ? CHANGE_NOTES[change] : side ? whileText(side) : null;
     return `${member ?? POOLED_NAME}${note === null ? "" : ` (${note})`}`;
   });
 }
@@ -48,7 +55,7 @@ export function groupName(
   // After a list of members that were hit in turn, "the others" would seem to be further members.
   if (isRest(group, period) && group.side === "others")
     return haveChangedSides(group) ? "those not hit at the time" : SIDE_NAMES.others;
-  if (haveChangedSides(group) || haveJoinedOrLeft(group)) return names;
+  if (haveChangedSides(group) || haveComeOrGone(group)) return names;
   if (isRest(group, period)) return REST_NAME;
   return group.side === "hit" ? `${names} (hit by ${period.summary.faults.length === 1 ? "the" : "a"} fault)` : names;
 }
@@ -60,7 +67,7 @@ export function groupLabel(group: ServiceGroup, period: FaultPeriod): string | n
   const isEach = sides.every(({ members }) => members.every((member) => names.includes(member)));
   if (period.groups.length === 1 && (isEach || names.includes(POOLED_NAME))) return null;
   if (isRest(group, period)) return group.side === "others" ? SIDE_NAMES.others : REST_NAME;
-  if (group.side !== "hit" || haveJoinedOrLeft(group)) return names.join(", ");
+  if (group.side !== "hit" || haveComeOrGone(group)) return names.join(", ");
   return haveChangedSides(group) || names.length > NAMED_MAX ? "hit members" : `hit: ${names.join(", ")}`;
 }
 
@@ -68,13 +75,13 @@ function haveChangedSides({ members }: ServiceGroup): boolean {
   return members.some(({ side }) => side !== null);
 }
 
-function haveJoinedOrLeft({ members }: ServiceGroup): boolean {
+function haveComeOrGone({ members }: ServiceGroup): boolean {
   return members.some(({ change }) => change !== undefined);
 }
 
 /** Whether one word for the last group is shorter than names, and does not seem to cover a member without load. */
 function isRest(group: ServiceGroup, { groups, summary: { sides } }: FaultPeriod): boolean {
-  if (groups.length === 1 || group !== groups.at(-1) || sides === undefined || haveJoinedOrLeft(group)) return false;
+  if (groups.length === 1 || group !== groups.at(-1) || sides === undefined || haveComeOrGone(group)) return false;
   const known = groups.flatMap(({ members }) => members.map(({ member }) => member));
   const isComplete = sides.every(({ members }) => members.every((member) => known.includes(member)));
   return isComplete && (group.side === "others" || haveChangedSides(group) || group.members.length > NAMED_MAX);

@@ -121,6 +121,8 @@ const namedInterval = interval.extend({
   whileAble: z.array(z.object({ member: text, ok: number, errors: number, durationNs: number })).optional(),
   added: texts.optional(),
   removed: texts.optional(),
+  crashed: texts.optional(),
+  killed: texts.optional(),
   rejoining: z.array(z.object({ member: text, after: text })).optional(),
 });
 

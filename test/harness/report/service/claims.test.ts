@@ -51,6 +51,19 @@ test("each claim holds under two faults that overlap", () => {
   assert.ok(clauses.filter(({ served }) => served.some(({ errorShare }) => errorShare !== null)).length > count / 10);
 });
 
+test("each claim holds if a member crashes or is killed from outside, whether or not it returns", () => {
+  const slow = { name: "slow", members: ["n3"], slowClients: ["n3"], delayMs: 20, from: 2, to: 8 };
+  const changes = (["crashed", "killed"] as const).flatMap((exit) =>
+    [6, Infinity].flatMap((to) => {
+      const down = [exit === "crashed" ? "n1" : "n2"];
+      const faults = [slow, { name: "exit", members: down, down, exit, from: 3, to, isUnrecorded: true } as const];
+      const clauses = assertTrueToHistory(runOf({ faults, ratePerSecond: 40 }), true);
+      return clauses.flatMap(({ members }) => members.flatMap(({ change }) => change ?? []));
+    }),
+  );
+  assert.deepEqual(changes, ["crashed", "killed"]);
+});
+
 nightlyTest("each claim holds under every pair of kinds", () => {
   check(PAIRS);
 });

@@ -77,6 +77,14 @@ function requestsOf({ operations }, spans) {
   });
 }
 
+/** The crash or the signal from outside after which the member is down at that time, if any. */
+function unplannedExitAt(events, member: string, ns: number) {
+  const last = events.findLast(
+    (event) => event.member === member && event.atNs < ns && /^member-(started|exited)$/.test(event.kind),
+  );
+  return last?.planned === false && (last.crashed || last.signal !== null) ? last : undefined;
+}
+
 /** Null stands for the whole cluster. */
 function isOn(member: string | null, record): boolean {
   return member === null || record.member === member;
@@ -233,7 +241,10 @@ export function assertTrueToHistory(given, isPlain: boolean) {
         const hasLeft =
           run.leftNs.has(member) &&
           own.some(({ start, end }) => run.leftNs.get(member) >= start && run.leftNs.get(member) < end);
-        assert.equal(change === "removed", hasLeft, `the removal of ${member}`);
+        const exits = own.flatMap(({ end }) => unplannedExitAt(history.events, member, end) ?? []);
+        const loss = exits.some(({ crashed }) => crashed) ? "crashed" : "killed";
+        const departure = exits.length > 0 ? loss : hasLeft ? "removed" : undefined;
+        assert.equal(change === "added" ? undefined : change, departure, `what became of ${member}`);
         if (change !== undefined) assert.equal(clause.pauseNs, null, `${member} was absent for a time`);
       }
       for (const claim of clause.served)

@@ -25,6 +25,8 @@ export interface TimedEffect extends Effect {
   readonly flaps?: number;
   /** Set for what the store does without a fault, of which the run has no events. */
   readonly isUnrecorded?: true;
+  /** With `isUnrecorded`: how the members in `down` exit. The run has the events of their processes. */
+  readonly exit?: "crashed" | "killed";
 }
 
 export interface Scenario {
@@ -162,13 +164,22 @@ function statesOf(initial: readonly string[], faults: readonly TimedEffect[], ti
   });
 }
 
+function processEventsOf({ down, exit, from, to }: TimedEffect, endNs: number) {
+  const [downNs, upNs, crashed] = [from * SECOND, to * SECOND, exit === "crashed"];
+  const signal = crashed ? "SIGABRT" : "SIGKILL";
+  return down.flatMap((member) => [
+    { atNs: downNs, kind: "member-exited", member, code: null, signal, planned: false, crashed },
+    ...(upNs < endNs ? [{ atNs: upNs, kind: "member-started", member, pid: 1, downSinceNs: downNs }] : []),
+  ]);
+}
+
 function eventsOf(initial: readonly string[], faults: readonly TimedEffect[], endNs: number) {
   const at = (seconds: number): number => Math.round(seconds * SECOND);
   const joining = faults.filter(({ joins }) => joins);
   return [
     { atNs: 0, kind: "phase-started", phase: "steady" },
     ...faults.flatMap((effect) => {
-      if (effect.isUnrecorded) return [];
+      if (effect.isUnrecorded) return effect.exit === undefined ? [] : processEventsOf(effect, endNs);
       const { name: fault, members, from, to, cuts, leaves } = effect;
       const receivers = Object.fromEntries(
         [...Map.groupBy(cuts ?? [], ([sender]) => sender)].map(([sender, links]) => [

@@ -153,6 +153,20 @@ test("a member that joins or leaves is named so, and no pause is counted from th
     assert.doesNotMatch(sentencesOf({ faults, ratePerSecond: 300 })[0], /n3(?! \(removed\))|\(removed\) kept/);
 });
 
+test("a member that went down unplanned paused only if it returned in time", () => {
+  const idle = { name: "idle", members: ["n3"], from: 2, to: 8 };
+  const sentenceAfter = (exit: TimedEffect["exit"], from: number, to: number, members = 3): string => {
+    const [down, hit] = members === 1 ? [["n1"], ["n1"]] : [["n2"], idle.members];
+    const loss = { name: "exit", members: down, down, exit, from, to, isUnrecorded: true } as const;
+    return sentencesOf({ members, faults: [{ ...idle, members: hit }, loss] })[0];
+  };
+  assert.match(sentenceAfter("crashed", 3, Infinity), /^During idle, n2 \(crashed\) served (?!.*pausing)/);
+  assert.match(sentenceAfter("killed", 3, 9), /^During idle, n2 \(killed from outside\) served (?!.*pausing)/);
+  assert.match(sentenceAfter("crashed", 1, Infinity), /^During idle, n2 \(crashed\) served no /);
+  assert.match(sentenceAfter("crashed", 3, Infinity, 1), /^During idle, n1 \(crashed\) served (?!.*pausing)/);
+  assert.match(sentenceAfter("crashed", 3, 5), /^During idle, n2 served .*pausing for up to 2\.\d\d s/);
+});
+
 test("the errors of requests that already hung are not a later fault's, and its thresholds say so", () => {
   const lat = { name: "lat", members: ALL, slowClients: ALL, delayMs: 5, from: 4, to: 9 };
   const hang = { ...HANG, frozen: [], withoutClients: ALL, to: 4.05 };
