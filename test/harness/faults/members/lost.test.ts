@@ -12,7 +12,7 @@ import {
   setAbsence,
   whyStoreIsLost,
 } from "../../../../src/harness/faults/members/lost.ts";
-import { waitUntilServing } from "../../../../src/harness/faults/members/rolling.ts";
+import { rollingRestart, waitUntilServing } from "../../../../src/harness/faults/members/rolling.ts";
 
 /** Each letter is a member that is running, down or crashed. None serves a read. */
 function clusterOf(states: string, more: object = {}, prefix = "") {
@@ -124,4 +124,17 @@ test("a fault goes on waiting for a member that can return", async () => {
     steps: ["ended", "undone"],
   });
   assert.equal(reads, 13);
+});
+
+test("a rolling restart goes on after a crash, although it costs the quorum for a time", async () => {
+  const restarted: string[] = [];
+  const named = (member: string) => cluster.members.find(({ name }) => name === member);
+  const cluster = clusterOf("rrc", {
+    terminate: async (member: string) => Object.assign(named(member), { pid: null }),
+    restart: async (member: string) => restarted.push(Object.assign(named(member), { pid: 1, hasCrashed: false }).name),
+    servesLinearizable: async () => cluster.members.filter(({ pid }) => pid !== null).length > 1,
+  });
+  const turns = cluster.members.map(({ name }) => ({ member: name }));
+  const { reason } = await outcomeOn(cluster, (context) => rollingRestart(turns, context, AbortSignal.abort()));
+  assert.deepEqual([reason, restarted], [undefined, ["n1", "n2", "n3"]]);
 });
