@@ -31,6 +31,8 @@ const WITHOUT_VERDICT_MAX = 3;
 const BUG_PLANS_PER_TURN = 8;
 /** How much longer than estimated a plan may take on a slow runner, with a retry now and then. */
 const SLOW_RUNNER_FACTOR = 1.25;
+/** What such a runner adds even to the shortest plan, by starting and checking it slowly. */
+const SLOW_RUN_EXTRA_MS = 10_000;
 
 /** An entry on one target, with its runs so far. */
 export interface Job<Item extends PortableEntry = Entry> extends JobRuns {
@@ -79,7 +81,8 @@ export function nextRun(suite: Suite, attempts: readonly Attempt[], leftMs: numb
     if (entry.part === "search" && ended.length > 0) return expectedMs(entry, alike);
     if (isRequired(entry) || ended.length > 0) return chargedMs(entry, alike);
     // An optional entry that starts without time for the previous build would make the suite inconclusive.
-    return (entry.isOptional ? plannedMs : cautiousMs)(entry, alike);
+    const pairMs = comparesPrevious(entry) ? plannedMs(entry, alike) + 2 * SLOW_RUN_EXTRA_MS : 0;
+    return Math.max(pairMs, (entry.isOptional ? plannedMs : cautiousMs)(entry, alike));
   };
   const possible = all.filter(
     (job) => job.part !== "after" && (job.entry.mayOverrun === true || neededMs(job) <= leftMs - lastMs),
