@@ -12,6 +12,7 @@ import type { SeriesContext } from "../../harness/run/series/series.ts";
 import { runChild } from "../../harness/suite/run/child.ts";
 import { shareSize } from "../../harness/worker/split.ts";
 import type { FailureKind } from "../../sim/model.ts";
+import { CommandError } from "../shared/exit.ts";
 import type { SimBatch } from "./summary.ts";
 import { SEED_TIMEOUT_MS } from "./thread.ts";
 import { NoResult, type OneSeed, type SeedTask, type ShrunkSeed } from "./work.ts";
@@ -23,9 +24,9 @@ import { NoResult, type OneSeed, type SeedTask, type ShrunkSeed } from "./work.t
 const SILENCE_TIMEOUT_MS = SEED_TIMEOUT_MS + 60_000;
 /**
  * The seeds for each thread in the first process, and in the longest. A process reports its failures only at its end,
- * and loses about two seconds to its start, so the batches begin small and grow.
+ * and loses about two seconds to its start, so the batches begin small and grow fast.
  */
-const BATCH_SEEDS = { first: 15, max: 500, growth: 3 } as const;
+const BATCH_SEEDS = { first: 5, max: 500, growth: 5 } as const;
 const REASON_MAX = 300;
 /** What Node and V8 print of a crash, after its place in the source or the state of the heap. */
 const CRASH_LINE = /^(?:\w*Error\b|FATAL ERROR)/;
@@ -72,7 +73,10 @@ interface Seeds {
   readonly mutant: string | null;
 }
 
-/** Each method rejects with `NoResult` if the simulator refuses, crashes or hangs, or after an interrupt. */
+/**
+ * Each method rejects with `NoResult` if the simulator refuses, crashes or hangs, or after an interrupt. A refused
+ * schedule is a `CommandError`.
+ */
 export class ForwardedSimulator {
   readonly #program: readonly [string, ...string[]];
   readonly #context: SeriesContext;
@@ -88,8 +92,9 @@ export class ForwardedSimulator {
   async simulateAll(all: Seeds, onBatch: (batch: SimBatch) => "continue" | "stop"): Promise<void> {
     const { shard, mutant } = all;
     for (const { base, count } of batchesOf(all, usableThreads())) {
-      const range = `seeds ${base} to ${base + count - 1}`;
-      const args = ["--seeds", `${count}`, "--base", `${base}`, "--shard", `${shard.index}/${shard.of}`];
+      const part = `${shard.index}/${shard.of}`;
+      const range = `seeds ${base} to ${base + (count - 1)}${shard.of > 1 ? ` (shard ${part})` : ""}`;
+      const args = ["--seeds", `${count}`, "--base", `${base}`, "--shard", part];
       const { report, exitCode } = await this.#run([...args, ...mutantArguments(mutant)], seedsReport, range);
       const { seeds, failures, whyUnfinished, ...totals } = report;
       const planned = shareSize(count, shard);
@@ -143,8 +148,11 @@ export class ForwardedSimulator {
     const parsed = schema.safeParse(report);
     if (parsed.success) return { report: parsed.data, exitCode, preamble };
     if (report !== null) throw new NoResult(`the simulator's result for ${subject} has an unknown format`);
+    const why = reason || error.trim() || "it printed no error";
+    // Only that build can check the user's schedule.
+    if (exitCode === EXIT.usage && args.includes("--schedule")) throw new CommandError(why);
     const how = exitCode === EXIT.usage ? "refused" : `ended with exit code ${exitCode} and no result for`;
-    throw new NoResult(`the simulator ${how} ${subject}: ${reason || error.trim() || "it printed no error"}`);
+    throw new NoResult(`the simulator ${how} ${subject}: ${why}`);
   }
 }
 

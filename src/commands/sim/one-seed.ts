@@ -4,6 +4,7 @@ import { plural } from "../../harness/model/format.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
 import type { SeriesContext } from "../../harness/run/series/series.ts";
 import { type Edit, NO_EDIT, parseEdit } from "../../sim/edit.ts";
+import { scenarioOf } from "../../sim/scenario.ts";
 import type { Printout } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
 import { print } from "../shared/print.ts";
@@ -24,7 +25,7 @@ type Repeat = (schedule?: string) => string;
 export function ownSimulator({ progress, interruption: { signal } }: SeriesContext): SeedSimulator {
   return {
     simulateOne({ seed, schedule, mutant }, isTraced) {
-      const request = { kind: "simulate", seed, edit: editOf(schedule), mutant, isTraced } as const;
+      const request = { kind: "simulate", seed, edit: editOf(seed, schedule), mutant, isTraced } as const;
       return withThread(signal, (thread) => thread.run(request));
     },
     shrink: ({ seed, mutant }) =>
@@ -60,8 +61,16 @@ export async function shrinkSeed(
 }
 
 /** Only the simulator that has printed a schedule can read it, so the option's parser leaves it as text. */
-function editOf(schedule: string | null): Edit {
-  const edit = schedule === null ? NO_EDIT : parseEdit(schedule);
+function editOf(seed: number, schedule: string | null): Edit {
+  if (schedule === null) return NO_EDIT;
+  const edit = parseEdit(schedule);
   if (edit === null) throw new CommandError("faultline sim: --schedule: expected a schedule as printed by --shrink");
+  // Without the fault the seed would probably pass, which looks like a fix.
+  const planned = new Set(scenarioOf(seed).faults.map(({ number }) => number));
+  const missing = edit.faults?.find((number) => !planned.has(number));
+  if (missing !== undefined)
+    throw new CommandError(
+      `faultline sim: --schedule: seed ${seed} has no fault ${missing}, so the schedule is of another seed or build`,
+    );
   return edit;
 }

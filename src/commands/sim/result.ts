@@ -13,6 +13,7 @@ import {
   type Outcome,
   statusOf,
 } from "../../harness/model/outcome.ts";
+import type { Shard } from "../../harness/model/suite-run.ts";
 import { listedEvidence, type NextStep, type ResultDocument } from "../../harness/report/document/result.ts";
 import { failureLabel, type SeedResult } from "../../sim/model.ts";
 import { countersText, type SimTotals, workTexts } from "./summary.ts";
@@ -29,7 +30,10 @@ export interface SimulatedSeeds extends SimTotals {
   /** Both are present with `--target`. */
   readonly target?: string;
   readonly build?: BuildIdentity;
+  /** The first seed of all shards together. */
   readonly base: number;
+  /** Absent unless the seeds are split among several. */
+  readonly shard?: Shard;
   /** The seeds that have a result. */
   readonly seeds: number;
   /** The seeds that the command, or its shard, was to run. */
@@ -49,7 +53,7 @@ interface Circumstances {
 }
 
 export function seedsResult(simulated: SimulatedSeeds, circumstances: Circumstances = {}): ResultDocument {
-  const { target, build, base, seeds, plannedSeeds, failures, undecided } = simulated;
+  const { target, build, seeds, plannedSeeds, failures, undecided } = simulated;
   const { expected, evidence = [] } = circumstances;
   // A lost pod or a signal already says why seeds are missing.
   const isExplained = evidence.some(({ kind }) => statusOf(kind) !== "PASS");
@@ -58,7 +62,7 @@ export function seedsResult(simulated: SimulatedSeeds, circumstances: Circumstan
   const [first] = failures;
   const pods = expected === undefined ? "" : ` in ${plural(expected.length, "pod")}`;
   const share = seeds < plannedSeeds ? `${formatCount(seeds)} of ` : "";
-  const tally = `${share}${plural(plannedSeeds, "seed")} from ${base}${pods}: ${formatCount(failures.length)} failed`;
+  const tally = `${share}${plannedText(simulated)}${pods}: ${formatCount(failures.length)} failed`;
   const doubts = undecided.length === 0 ? "" : `, ${plural(undecided.length, "inconclusive check")}`;
   const isBySeeds = outcome.reasons[0]?.subject === SEEDS;
   const findings = [...failures.map(failureText), ...undecided];
@@ -79,6 +83,18 @@ export function seedsResult(simulated: SimulatedSeeds, circumstances: Circumstan
     json: simulated,
     sections: [{ verbose: true, blocks: [{ text: countersText(simulated), style: "code" }] }],
   };
+}
+
+/** Such as "50 seeds from 1", or "10 seeds (2, 7, ..., 47) of shard 2/5". */
+function plannedText({ base, shard, plannedSeeds }: SimulatedSeeds): string {
+  const count = plural(plannedSeeds, "seed");
+  if (shard === undefined) return `${count} from ${base}`;
+  const seedAt = (i: number): number => base + (shard.index - 1) + i * shard.of;
+  const listed =
+    plannedSeeds > SEEDS_SHOWN_MAX
+      ? [seedAt(0), seedAt(1), "...", seedAt(plannedSeeds - 1)]
+      : Array.from({ length: plannedSeeds }, (_, i) => seedAt(i));
+  return `${count}${listed.length === 0 ? "" : ` (${listed.join(", ")})`} of shard ${shard.index}/${shard.of}`;
 }
 
 /** A pass needs at least one seed, and a result for each. */

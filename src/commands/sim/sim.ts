@@ -34,11 +34,12 @@ import { NoResult } from "./work.ts";
  * values.
  */
 const SEEDS_MAX = 10_000_000;
+const FIRST_SEED = 1;
 
 const OPTIONS = {
   target: option("<target>", `the build of etcd-ts whose own simulator runs: ${SIMULATED_FORMS} (default: ts)`),
   seeds: option("<n>", "number of seeds to simulate, in parallel on all usable cores", parseCount),
-  base: seedOption("with --seeds: the first seed (default: 1)"),
+  base: seedOption(`with --seeds: the first seed (default: ${FIRST_SEED})`),
   shard: option(
     "<i/n>",
     "with --seeds: split the seeds into n shards, and run only shard i (default: read from the CI service's environment variables)",
@@ -96,12 +97,14 @@ function refuseConflicts(options: Options): void {
   const refuse = (message: string): never => {
     throw new CommandError(`faultline sim: ${message}`);
   };
-  const { seed, seeds, target = OWN_TARGET } = options;
+  const { seed, seeds, base = FIRST_SEED, target = OWN_TARGET } = options;
   if ((seed === undefined) === (seeds === undefined)) refuse("specify exactly one of --seeds N and --seed N");
   if (seeds !== undefined && (options.trace || options.shrink || options.schedule !== undefined))
     refuse("--trace, --shrink and --schedule require --seed");
   if (seed !== undefined && (options.base !== undefined || options.shard !== undefined || options.failFast))
     refuse("--base, --shard and --fail-fast require --seeds");
+  if (seeds !== undefined && seeds - 1 > Number.MAX_SAFE_INTEGER - base)
+    refuse(`${seeds} seeds from ${base} go beyond the highest seed, ${Number.MAX_SAFE_INTEGER}`);
   if (!hasSimulator(target)) refuse(`${target} has no simulator: --target takes ${SIMULATED_FORMS}`);
   if (!fansOut(options)) return;
   if (seed !== undefined) refuse("--runtime kubernetes requires --seeds");
@@ -124,7 +127,7 @@ async function simulateMany(
   options: Options,
   context: SeriesContext,
 ): Promise<ResultDocument> {
-  const { base = 1, mutant = null } = options;
+  const { base = FIRST_SEED, mutant = null } = options;
   const { progress, interruption } = context;
   const { shard, from } = options.shard ? { shard: options.shard, from: null } : shardOfEnvironment(process.env);
   if (from !== null) progress.log(`shard ${shard.index}/${shard.of} (from ${from})`);
@@ -148,7 +151,8 @@ async function simulateMany(
   };
   const totals = (): SimulatedSeeds => {
     const failures = summary.failures.map((result) => ({ ...result, repeat: repeat(result) }));
-    return { ...named, base, seeds: summary.seeds, plannedSeeds, mutant, ...summary.totals(), failures };
+    const split = shard.of > 1 && { shard };
+    return { ...named, base, ...split, seeds: summary.seeds, plannedSeeds, mutant, ...summary.totals(), failures };
   };
   const work = { base, count, shard, mutant };
   if (fansOut(options) && plannedSeeds > 0) {

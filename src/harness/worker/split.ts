@@ -37,7 +37,7 @@ export class SeedShare {
 
   /** The share of `shard` in the `count` consecutive seeds from `base`. */
   constructor(base: number, count: number, { index, of }: Shard) {
-    this.#first = base + index - 1;
+    this.#first = base + (index - 1);
     this.#step = of;
     this.#end = base + count;
   }

@@ -129,6 +129,8 @@ const COMMAND_LINES: readonly string[] = [
   "sim --seed 1 --shard 1/2",
   "sim --seeds 2 --shard 3/2",
   "sim --seed 1 --schedule faults=x",
+  "sim --seed 1 --schedule faults=0,9999",
+  "sim --seeds 2 --base 9007199254740991",
   "sim --seed 1 --mutant kind",
   "sim --seeds 2 --target etcd",
   "sim --seeds 2 --target ts@image:etcd-ts:1",

@@ -16,6 +16,14 @@ test("a shard without a seed is inconclusive", () => {
   assert.equal(headline, "This shard has no seed, because there are more shards than seeds");
 });
 
+test("a shard's result names the shard and its own seeds", () => {
+  const shard = { index: 2, of: 5 };
+  const headlineOf = (seeds: number) => resultOf({ base: 5, shard, seeds, plannedSeeds: seeds }).headline;
+  assert.equal(headlineOf(1), "1 seed (6) of shard 2/5: 0 failed");
+  assert.equal(headlineOf(3), "3 seeds (6, 11, 16) of shard 2/5: 0 failed");
+  assert.equal(headlineOf(10), "10 seeds (6, 11, ..., 51) of shard 2/5: 0 failed");
+});
+
 test("a seed without a result prevents a pass, and hides no failure", () => {
   const unfinished = { seeds: 16, plannedSeeds: 300, whyUnfinished: "seed 17 hung" };
   const { outcome, headline, proof } = resultOf(unfinished);
@@ -35,6 +43,10 @@ test("the batches of another build's simulator have exactly the shard's seeds, a
       const shareOf = (range) => [...seedsOf(new SeedShare(range.base, range.count, shard).rest)];
       const shares = [...batchesOf({ base: 5, count, shard }, 2)].map(shareOf);
       assert.deepEqual(shares.flat(), shareOf({ base: 5, count }));
-      assert.ok(shares.every(({ length }, i) => length > 0 && length <= (i === 0 ? 30 : 1000)));
+      assert.ok(shares.every(({ length }, i) => length > 0 && length <= (i === 0 ? 10 : 1000)));
     }
+});
+
+test("the small first batch costs the gate's seeds no more than three processes on two cores", () => {
+  assert.equal([...batchesOf({ base: 1, count: 300, shard: { index: 1, of: 1 } }, 2)].length, 3);
 });

@@ -9,7 +9,7 @@ test("a shard simulates only its own seeds, and --json prints the totals", async
   assert.equal(code, 0, stderr);
   const totals = JSON.parse(stdout) as Record<string, unknown>;
   assert.equal(totals["seeds"], 1, "101 alone");
-  assert.deepEqual(totals["failures"], []);
+  assert.deepEqual([totals["shard"], totals["failures"]], [{ index: 2, of: 3 }, []]);
   assert.ok((totals["simulatedSeconds"] as number) >= 42);
 });
 

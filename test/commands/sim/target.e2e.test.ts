@@ -68,6 +68,13 @@ test("a simulator that refuses, crashes or leaves out a seed is inconclusive", a
   }
 });
 
+test("a schedule that the build refuses is a usage error", async () => {
+  const { target } = new FakeBuild('console.error("seed 5 has no fault 9999"); process.exit(64)');
+  const { code, stderr } = await faultline("sim", "--target", target, "--seed", "5", "--schedule", "faults=9999");
+  assert.equal(code, 64);
+  assert.match(stderr, /has no fault 9999/);
+});
+
 for (const [signal, exitCode] of [
   ["SIGTERM", 143],
   ["SIGKILL", null],
@@ -84,27 +91,28 @@ for (const [signal, exitCode] of [
 
 test("a suite runs all seeds with the options of 0.10.0, but never to list them, nor on the previous build", async () => {
   const [build, previous] = [new FakeBuild(), new FakeBuild()];
-  const { folder, args } = suiteOf(7);
+  const { folder, args } = suiteOf(5);
   writeFileSync(args[1], readFileSync(args[1], "utf8").replace("name: s", `name: s, against: ${previous.target}`));
   assert.equal((await faultline(...args, "--target", build.target, "--list")).code, 0);
   assert.equal((await faultline("validate", join(folder, "s.yaml"), "--target", build.target)).code, 0);
   assert.deepEqual(build.calls, []);
   const { code, runs } = await json(...args, "--target", build.target);
   assert.deepEqual([code, runs[0].outcome, runs[0].build.version], [0, "passed", "0.10.0"]);
-  assert.deepEqual([build.calls, previous.calls], [["sim --seeds 7 --base 1 --shard 1/1 --json"], []]);
+  assert.deepEqual([build.calls, previous.calls], [["sim --seeds 5 --base 1 --shard 1/1 --json"], []]);
 });
 
 test("a failing seed ends the entry early, and every output has the command that shrinks it", async () => {
-  const build = new FakeBuild("fail(5); fail(6)");
+  const build = new FakeBuild("fail(4); fail(5)");
   const { folder, args } = suiteOf(20_000);
   const [junit, markdown] = [join(folder, "junit.xml"), join(folder, "result.md")];
   const { code, stdout, stderr } = await faultline(
     ...[...args, "--target", build.target, "--junit", junit, "--markdown", markdown],
   );
   assert.deepEqual([code, build.calls.length], [2, 1]);
+  assert.match(stdout, /2 of \d+ seeds failed/);
   const files = [junit, markdown, join(folder, "reports/index.html"), join(folder, "reports/history.jsonl")];
   for (const text of [stdout, stderr, ...files.map((file) => readFileSync(file, "utf8"))]) {
-    assert.ok(text.includes(` sim --target ${build.target} --seed 5 --shrink`), text);
-    assert.ok(!text.includes("sim --seed 5"), text);
+    assert.ok(text.includes(` sim --target ${build.target} --seed 4 --shrink`), text);
+    assert.ok(!text.includes("sim --seed 4"), text);
   }
 });

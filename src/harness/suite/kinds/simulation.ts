@@ -6,20 +6,22 @@
 import { assert } from "../../../base/assert.ts";
 import { extendedCommand } from "../../invocation.ts";
 import { buildText } from "../../model/build.ts";
-import { clip, plural } from "../../model/format.ts";
-import type { Evidence } from "../../model/outcome.ts";
+import { clip, formatCount, plural } from "../../model/format.ts";
+import { type Evidence, withPrefix } from "../../model/outcome.ts";
 import type { Attempt } from "../attempt.ts";
 import type { SimulationSettings, SimulationSpec } from "../entry.ts";
 import type { SimulationReport } from "../run/child.ts";
 import type { EntryKind } from "./kind.ts";
 
-/** One seed's share of the time on two slow cores. */
-const SEED_MS = 250;
+/** One seed's share of the time on two ordinary cores. */
+const SEED_MS = 325;
 /** Compiling a checkout's simulator, and starting it. */
 const OVERHEAD_MS = 15_000;
 const FIXED_BASE = 1;
 /** The distance between the first seeds that a suite run can draw, so that two suite runs rarely share a seed. */
 const FRESH_STRIDE = 1000;
+/** The number of those first seeds. It keeps every seed a safe integer, whatever the suite run's own seed is. */
+const FRESH_BASES = 1e12;
 /** A failed assertion quotes its stack, which the history has no use for. */
 const SUMMARY_MAX = 400;
 
@@ -51,7 +53,7 @@ export const SIMULATION: EntryKind<SimulationSpec> = {
   isTimed: () => false,
   arguments: ({ simulation: { seeds, fresh } }, run) => [
     ...["sim", "--target", run.target],
-    ...["--seeds", String(seeds), "--base", String(fresh ? (run.seed + 1) * FRESH_STRIDE : FIXED_BASE)],
+    ...["--seeds", String(seeds), "--base", String(fresh ? freshBase(run.seed) : FIXED_BASE)],
     // Otherwise `sim` would take its shard from the variables of a parallel CI job.
     ...["--shard", "1/1", "--fail-fast"],
   ],
@@ -62,12 +64,19 @@ export const SIMULATION: EntryKind<SimulationSpec> = {
   keepsFolder: () => false,
 };
 
+function freshBase(suiteSeed: number): number {
+  return ((suiteSeed % FRESH_BASES) + 1) * FRESH_STRIDE;
+}
+
 function withSeeds(report: SimulationReport, attempt: Attempt, { seeds: named }: SimulationSettings): Attempt {
   const { base, seeds, build = null, failures, outcome } = report;
   assert(outcome.status !== "PASS" || seeds === named, "a simulation passes only with all of its seeds", { seeds });
+  const tally = `${formatCount(failures.length)} of ${plural(seeds, "seed")} failed`;
+  const counted = (one: Evidence): Evidence =>
+    one.kind === "violation" ? withPrefix(seeds < named ? `${tally} before the simulation stopped` : tally, one) : one;
   // One bug can fail every seed, so the first of each kind of evidence stands for the others.
   const evidence = [...Map.groupBy(attempt.evidence, ({ kind }) => kind).values()].flatMap(([first]) =>
-    first === undefined ? [] : shortened(first),
+    first === undefined ? [] : counted(shortened(first)),
   );
   const [failed] = failures;
   return {

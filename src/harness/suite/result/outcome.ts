@@ -66,10 +66,11 @@ function suiteHeadline(runs: readonly SuiteEntry[], outcome: Outcome): string {
 
 /**
  * Counts regressions apart from other problems, because "and 1 more" after a regression reads as another regression.
+ * That the user has chosen the entries is no further problem.
  */
 function reasonsText(runs: readonly SuiteEntry[], outcome: Outcome): string {
-  const { reasons } = outcome;
-  if (reasons[0]?.kind !== "regression") return headlineOf(outcome, "");
+  const reasons = outcome.reasons.filter(({ cause }, i) => i === 0 || cause !== "partial-suite");
+  if (reasons[0]?.kind !== "regression") return headlineOf({ ...outcome, reasons }, "");
   const entries = new Set(runs.map(runSubject));
   const others = reasons.filter(({ kind, subject }) => kind !== "regression" && !entries.has(subject));
   const text = headlineOf({ ...outcome, reasons: reasons.filter(({ kind }) => kind === "regression") }, "");

@@ -5,6 +5,7 @@ import { suiteListing } from "../../../../src/commands/suite/list.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
 import { withOnly } from "../../../../src/harness/suite/file/partial.ts";
+import { SIMULATION } from "../../../../src/harness/suite/kinds/simulation.ts";
 import { loadSuite } from "../../../../src/harness/suite/load.ts";
 import { mergeShards } from "../../../../src/harness/suite/result/merge.ts";
 import { digestOf } from "../../../../src/harness/suite/run/digest.ts";
@@ -52,6 +53,21 @@ test("fixed seeds start at 1, and the fresh seeds of two suite runs lie apart", 
   assert.equal(await argumentsIn("{ seeds: 300 }", 7), expected(1));
   assert.equal(await argumentsIn("{ seeds: 300, fresh: true }", 0), expected(1000));
   assert.equal(await argumentsIn("{ seeds: 300, fresh: true }", 1), expected(2000));
+  assert.equal(await argumentsIn("{ seeds: 300, fresh: true }", 2 ** 53 - 1), expected(199_254_740_992_000));
+});
+
+test("a failure says how many seeds failed, and a choice of entries is not counted as one more", async (t) => {
+  const suite = withOnly(await load("simulation: { seeds: 30 }, plans: [short]"), ["simulation"]);
+  const failures = [17, 18].map((seed) => ({ repeat: `faultline sim --seed ${seed}` }));
+  const headlineAfter = (seeds: number) => {
+    const report = { base: 1, seeds, plannedSeeds: 30, failures, outcome: { status: "FAIL" } };
+    return SIMULATION.read(report, FAILED, { entry: suite.entries[0] }).headline;
+  };
+  assert.equal(headlineAfter(30), "2 of 30 seeds failed: seed 17 failed");
+  assert.equal(headlineAfter(20), "2 of 20 seeds failed before the simulation stopped: seed 17 failed");
+  const { headline, outcome } = await fakeSuiteRunner(t).run(suite, () => FAILED);
+  assert.equal(outcome.reasons.at(-1).cause, "partial-suite");
+  assert.equal(headline, "simulation on ts: seed 17 failed; 0 of 1 passed, 1 failed");
 });
 
 test("other seeds make another suite, which is neither resumed nor merged with the first", async () => {
