@@ -23,7 +23,7 @@ const BUG_PLANS = namesOf(RELEASE.entries.filter(({ kind }) => kind === "bugs"))
 /** A run's time beside its load, less the 15 s that the schedule estimates for that. */
 const [USUAL_RUNNER_MS, SLOW_RUNNER_MS] = [-9000, 10_000];
 /** The simulation uses up its share, and the faults of the others outlast their phases. The estimates know neither. */
-const UNFORESEEN_MS = { simulation: 50_000, durability: 15_000, upgrade: 40_000 };
+const UNFORESEEN_MS = { simulation: 41_000, durability: 15_000, upgrade: 40_000 };
 
 interface Circumstances {
   readonly runnerMs?: number;
