@@ -77,10 +77,16 @@ function differ(a: MemberService, b: MemberService): boolean {
     return (
       (!hasStop && areApart(own.mediansNs[0] ?? null, other.mediansNs[0] ?? null, MARGINS.medianNs)) ||
       (hasErrors && areApart(errorShareOf(own), errorShareOf(other), MARGINS.share)) ||
-      areApart(own.behindNs, other.behindNs, MARGINS.waitNs) ||
+      areApart(behindBeyondPauseNs(own, a), behindBeyondPauseNs(other, b), MARGINS.waitNs) ||
       areApart(own.pauseNs, other.pauseNs, MARGINS.waitNs)
     );
   });
+}
+
+/** An election leaves a follower behind for as long as it pauses, unlike the winner, but both have fared alike. */
+function behindBeyondPauseNs({ behindNs }: Service, { services }: MemberService): number | null {
+  const pausesNs = services.flatMap(({ state, pauseNs }) => (state === "served" ? (pauseNs ?? []) : []));
+  return behindNs === null ? null : Math.max(0, behindNs - Math.max(0, ...pausesNs));
 }
 
 function areApart(a: number | null, b: number | null, margin: number): boolean {
