@@ -10,7 +10,7 @@ targets: [ts, etcd, etcd@3.7.3]
 reference: etcd@3.7.3
 
 # Only etcd-ts has a simulator. New seeds each night find what the fixed seeds of the gates miss.
-simulation: { seeds: 720, fresh: true }
+simulation: { seeds: 600, fresh: true }
 
 # Each plan runs once on each target, and its metrics are compared with those of earlier suite runs.
 # `request.steady.cpu` includes warming up: in a plan with faults, `steady` is only the seconds before the first one.

@@ -9,7 +9,7 @@ targets: [ts]
 fitSettings: true
 
 # Only etcd-ts has a simulator. The seeds are fixed, so that a commit always gets the same result.
-simulation: { seeds: 240 }
+simulation: { seeds: 200 }
 conformance: { gateway: true, differential: true, duration: 1s }
 plans:
   - operations

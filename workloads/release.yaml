@@ -10,7 +10,7 @@ core: [simulation, conformance, operations, failover, durability, interruptions,
 fitSettings: true
 
 # Only etcd-ts has a simulator. The budget allows five minutes for it, so that it displaces no other entry.
-simulation: { seeds: 720 }
+simulation: { seeds: 600 }
 conformance: { gateway: true, differential: true, drawnSeed: true, duration: 1s }
 upgrades: [{ plan: upgrade-aged, name: upgrade, set: { clients.users: 3 } }]
 # `comparePrevious` doubles an entry's time, so it is off for plans that only repeat the faults and requests of others.

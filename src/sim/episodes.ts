@@ -51,6 +51,8 @@ const withPeers =
   ({ members }: Setting): number =>
     members > 1 ? weight : 0;
 
+const times = (count: number, transition: Transition): readonly Transition[] => Array(count).fill(transition);
+
 const THEMES: readonly Theme[] = [
   {
     weight: withPeers(4),
@@ -71,12 +73,13 @@ const THEMES: readonly Theme[] = [
   {
     weight: withPeers(15),
     provoke: (draw) => draw.lagBehindLog(),
-    transitions: [...SNAPSHOT_STEPS, ...SNAPSHOT_STEPS.slice(2), "watcher catch-up"],
+    transitions: [...SNAPSHOT_STEPS, ...SNAPSHOT_STEPS.slice(2), "snapshot copy", "watcher catch-up"],
   },
   {
-    weight: ({ spares }) => (spares > 0 ? 6 : 0),
+    weight: ({ spares }) => (spares > 0 ? 11 : 0),
     provoke: (draw) => [draw.change(0), draw.change(draw.elections(0, 0.5)), draw.change(draw.elections(0.5, 1.5))],
-    transitions: ["proposed change", "replicated change", "committed change"],
+    // Many changes are refused, or lost before they commit.
+    transitions: [...times(2, "proposed change"), ...times(2, "replicated change"), ...times(4, "committed change")],
   },
   {
     // A member misses a change of membership, and returns to a leader that it may not know.
@@ -100,9 +103,9 @@ const THEMES: readonly Theme[] = [
     transitions: ["apply backlog"],
   },
   {
-    weight: withPeers(3),
+    weight: withPeers(5),
     provoke: (draw) => [0, draw.elections(0, 1)].flatMap((atMs) => readsBesideWrites(atMs)),
-    transitions: ["read round", "forwarded read", "waiting read", "waiting read"],
+    transitions: ["read round", "forwarded read", ...times(5, "waiting read")],
   },
   {
     weight: ({ leases }) => (leases === null ? 0 : 6),
@@ -115,9 +118,9 @@ const THEMES: readonly Theme[] = [
     transitions: ["store compaction", "store compaction", "watcher catch-up"],
   },
   {
-    weight: () => 3,
+    weight: () => 4,
     provoke: (draw) => [draw.restart()],
-    transitions: ["recovery", "loaded state", "start of service"],
+    transitions: ["recovery", "loaded state", ...times(2, "start of service")],
   },
 ];
 
@@ -174,7 +177,7 @@ class Draw {
     ];
     const durationMs = Math.max(...provocation.map((step) => step.atMs + step.durationMs)) + this.elections(1.2, 2.5);
     const aims = [
-      ...Array.from({ length: rng.pick([1, 2, 2, 3]) }, () => this.#disruption(rng.pick(transitions))),
+      ...Array.from({ length: rng.pick([1, 2, 3, 3, 3]) }, () => this.#disruption(rng.pick(transitions))),
       ...Array.from({ length: 2 }, () => this.#meddling(rng.pick(transitions))),
       // Whatever the theme, its faults may cause an election, and a new leader knows the least.
       ...(rng.float() < 0.3 ? [this.#meddling("election")] : []),

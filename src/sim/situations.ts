@@ -62,7 +62,7 @@ export const TRANSITIONS = [
   "lease expiry",
   "lease checkpoint",
   "forwarded lease request",
-  /** The subject opens its storage after a crash or a stop, has loaded its state, and begins to serve. */
+  /** The subject opens its storage after a crash or a stop, loads its state, and begins to serve. */
   "recovery",
   "loaded state",
   "start of service",

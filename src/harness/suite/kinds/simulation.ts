@@ -14,7 +14,7 @@ import type { SimulationReport } from "../run/child.ts";
 import type { EntryKind } from "./kind.ts";
 
 /** One seed's share of the time on two ordinary cores. */
-const SEED_MS = 325;
+const SEED_MS = 390;
 /** Compiling a checkout's simulator, and starting it. */
 const OVERHEAD_MS = 15_000;
 const FIXED_BASE = 1;
