@@ -14,8 +14,8 @@ import { searchSpaceFor } from "./search-spaces.ts";
 const SEEDS = Array.from({ length: 40 }, (_, seed) => seed);
 
 /**
- * By target and goal: a digest of the plans that 0.5.0 generates for `SEEDS`. The one difference is that the plans
- * with many leases no longer set `ETCD_VERIFY` on 3.7.5.
+ * By target and goal: a digest of the plans that 0.5.0 generates for `SEEDS`. The plans with many leases no longer set
+ * `ETCD_VERIFY` on 3.7.5.
  */
 const RELEASED = {
   ts: { swarm: "9e6d950f", pair: "af5bc40e", crash: "e09bab38", availability: "a1a602c1" },
@@ -27,13 +27,20 @@ function textOf(seed: number, space: SearchSpace): string {
   return planText(randomPlan(seed, `drawn-${seed}`, space), BUILT_IN);
 }
 
+/** 0.5.0 lacks the setting `attachKeys`, whose choice must shift no other. */
+function textWithoutLeaseKeys(seed: number, space: SearchSpace): string {
+  const plan = randomPlan(seed, `drawn-${seed}`, space);
+  const { attachKeys: _, ...leases } = plan.leases ?? {};
+  return planText(plan.leases ? { ...plan, leases } : plan, BUILT_IN);
+}
+
 for (const [target, released] of Object.entries(RELEASED))
   slowTest(`seeds give the plans of 0.5.0 on ${target}`, () => {
     const space = searchSpaceFor(target, { includeKnownBugs: false });
     const digests: Record<string, string> = {};
     for (const [goal, seeds] of Map.groupBy(SEEDS, (seed) => goalOf(seed, space).kind)) {
       const hash = createHash("sha256");
-      for (const seed of seeds) hash.update(textOf(seed, space));
+      for (const seed of seeds) hash.update(textWithoutLeaseKeys(seed, space));
       digests[goal] = hash.digest("hex").slice(0, 8);
     }
     assert.deepEqual(digests, released);
