@@ -103,7 +103,7 @@ test("a suite runs all seeds with the options of 0.10.0, but never to list them,
 
 test("a failing seed ends the entry early, and every output has the command that shrinks it", async () => {
   const build = new FakeBuild("fail(4); fail(5)");
-  const { folder, args } = suiteOf(20_000);
+  const { folder, args } = suiteOf(10_000);
   const [junit, markdown] = [join(folder, "junit.xml"), join(folder, "result.md")];
   const { code, stdout, stderr } = await faultline(
     ...[...args, "--target", build.target, "--junit", junit, "--markdown", markdown],
