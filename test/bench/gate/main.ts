@@ -6,7 +6,7 @@
  *   npm run bench:gate -- draw --seed 4                    then label each mutation in the file that it names
  *   npm run bench:gate -- reach --skip soak --skip hunt    also lists the unreached code
  *   npm run bench:gate -- rate --seed 4 --skip soak --skip hunt
- *   npm run bench:gate -- planted --patches DIR            planted/first/README.md has the method
+ *   npm run bench:gate -- planted --patches DIR            planted/README.md has the method
  *
  *   --work DIR                  the work folder, of about 500 MB (default: .build/gate)
  *   --from DIR, --from COMMIT   the built checkout to measure (default: this one), or a commit to build
