@@ -330,7 +330,9 @@ class Draw {
     return [
       ...absences,
       { atMs: compactsAtMs, durationMs: rng.pick([450, 900]), fault },
-      ...[10, 300].map((afterMs) => burst(compactsAtMs + afterMs, "leader", "writes")),
+      // The more the snapshot differs from the member's own state, the more shows if the two get mixed.
+      burst(compactsAtMs + 10, "leader", rng.pick(["writes", "changes", "changes"])),
+      burst(compactsAtMs + 300, "leader", "writes"),
     ];
   }
 

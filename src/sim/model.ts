@@ -31,8 +31,11 @@ import type { TransportPlan } from "./transport/plan.ts";
  */
 export type Target = number | "leader" | "follower" | "last voter" | "subject" | "peer";
 
-/** What a burst of requests consists of. A mixed one also renews leases, compacts the store and changes watches. */
-export type Burst = "writes" | "reads" | "mixed" | "short lease";
+/**
+ * What a burst of requests consists of. A mixed one also renews leases, compacts the store and changes watches.
+ * "changes" writes to every kind of state, and may then compact the store.
+ */
+export type Burst = "writes" | "reads" | "mixed" | "changes" | "short lease";
 
 /** For as long as it lasts, an aim waits for members to reach a transition, and injects its strikes there. */
 export interface Aim {
@@ -260,6 +263,10 @@ export interface SlicePlan {
   readonly pauseMs: number;
   /** Probability of a crash in each such turn, until the faults end. */
   readonly crashProbability: number;
+  /** Mean length of a slow slice of a large read, until the faults end. */
+  readonly readSliceMs: number;
+  /** Probability that a watcher sends a request in a turn of its member's long work, until the faults end. */
+  readonly watchRequestProbability: number;
   /** Mean interval between writes to a range of keys. */
   readonly everyMs: number;
 }

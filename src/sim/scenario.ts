@@ -240,6 +240,8 @@ function slicesOf(rng: Prng): SlicePlan | null {
     pauseMs: rng.pick([0.1, 1, 5]),
     crashProbability: rng.pick([0, 0.002, 0.01]),
     everyMs: rng.pick([700, 1_500]),
+    readSliceMs: rng.pick([5, 50, 50]),
+    watchRequestProbability: rng.pick([0.02, 0.2, 0.5]),
   };
 }
 

@@ -11,6 +11,14 @@ import { simulate } from "../../src/sim/simulation.ts";
 import { quiet } from "./quiet.ts";
 
 const ONE_KEY = { keys: 1, bytes: 1024, scannedKeys: 2 };
+const PLAN = {
+  knobs: { ...KNOBS, slice: ONE_KEY },
+  pauseMs: 5,
+  crashProbability: 0,
+  everyMs: 300,
+  readSliceMs: 0,
+  watchRequestProbability: 0,
+};
 
 /** A short run whose only faults are the crashes between slices. */
 function sliced(crashProbability = 0.02): Scenario {
@@ -18,7 +26,7 @@ function sliced(crashProbability = 0.02): Scenario {
   return {
     ...quiet([]),
     endMs: 16_000,
-    slices: { knobs, pauseMs: 5, crashProbability, everyMs: 300 },
+    slices: { ...PLAN, knobs, crashProbability },
   };
 }
 
@@ -34,6 +42,26 @@ test("the unmodified server passes with crashes between slices", async () => {
   assert.equal(failure, null, failure?.text);
   assert.ok((coverage["crashes between slices"] ?? 0) >= 3, JSON.stringify(coverage));
   assert.ok((coverage["watch fragments"] ?? 0) > 0, JSON.stringify(coverage));
+});
+
+test("large reads and the requests of watchers overlap the installation of a snapshot", async () => {
+  const episode = (atMs: number) => [
+    { atMs, durationMs: 600, fault: { kind: "isolate", target: "follower", direction: "both", holds: false } as const },
+    { atMs, durationMs: 600, fault: { kind: "compact-log", target: "leader", catchUpEntries: 0 } as const },
+    { atMs: atMs + 10, durationMs: 1, fault: { kind: "burst", target: "leader", of: "changes" } as const },
+  ];
+  const knobs = { ...PLAN.knobs, scan: { limit: 1, maxBytes: 1024 } };
+  const { failure, coverage } = await simulate({
+    ...sliced(0),
+    slices: { ...PLAN, knobs, readSliceMs: 50, watchRequestProbability: 0.2 },
+    faults: Array.from({ length: 8 }, (_, i) => episode(3_000 + i * 1_500))
+      .flat()
+      .map((fault, number) => ({ ...fault, number })),
+    healMs: 16_000,
+  });
+  assert.equal(failure, null, failure?.text);
+  assert.ok(coverage["reads across a snapshot"] >= 3, JSON.stringify(coverage));
+  assert.ok(coverage["watch requests while a snapshot loads"] >= 10, JSON.stringify(coverage));
 });
 
 test("a server that shows readers an unfinished entry is caught", async (t) => {
@@ -68,7 +96,7 @@ test("a sole member may call a revision future while it applies that revision in
     spares: 0,
     clockRates: [1],
     history: { everyMs: 20, mix, rewindProbability: 0, watchMs: 1000, retention: null },
-    slices: { knobs: { ...KNOBS, slice: ONE_KEY }, pauseMs: 20, crashProbability: 0, everyMs: 300 },
+    slices: { ...PLAN, pauseMs: 20 },
   });
   assert.equal(failure, null, failure?.text);
   assert.ok((coverage["reads before a committed revision"] ?? 0) > 0, JSON.stringify(coverage));
@@ -103,7 +131,7 @@ test("a member that has just become the only one reads after the entries that it
       electionMs: 500,
       network: { ...base.network, delayMs: 20 },
       disk: { ...base.disk, syncMs: 10 },
-      slices: { knobs: { ...KNOBS, slice: ONE_KEY }, pauseMs: 0.5, crashProbability: 0, everyMs: 20 },
+      slices: { ...PLAN, pauseMs: 0.5, everyMs: 20 },
       faults,
       healMs: 4_000,
       endMs: 4_000,

@@ -32,8 +32,12 @@ const BURSTS: Readonly<Record<Burst, readonly OperationKind[]>> = {
   writes: ["put", "put", "put"],
   reads: ["linearizable", "linearizable", "linearizable"],
   "short lease": [],
+  changes: ["put", "delete"],
   mixed: ["linearizable", "put", "serializable", "linearizable"],
 };
+const ADMINISTRATIVE_CHANGES = 2;
+/** A compaction follows the writes of its burst by this long, so that they have mostly been applied. */
+const COMPACTION_AFTER_MS = 150;
 
 export class Clients {
   readonly calls: Calls;
@@ -45,6 +49,7 @@ export class Clients {
   readonly leases: LeaseHolders | null;
   readonly watchers: readonly Watcher[];
   readonly #history: HistoricalReaders | null;
+  readonly #ranges: RangeClients | null;
   readonly #inspector: Inspector;
   readonly #world: World;
   readonly #operator: Operator;
@@ -67,7 +72,7 @@ export class Clients {
     this.leases = scenario.leases && new LeaseHolders(parts, scenario.leases);
     this.#history = scenario.history && new HistoricalReaders(parts, scenario.history);
     this.#inspector = new Inspector(parts);
-    if (scenario.slices !== null) new RangeClients(parts, scenario.slices);
+    this.#ranges = scenario.slices && new RangeClients(parts, scenario.slices, machines);
     const watcherRng = world.rng("watchers");
     const elsewhere = (): Machine => watcherRng.pick(operator.members);
     this.watchers = operator.members.flatMap((machine) =>
@@ -76,20 +81,39 @@ export class Clients {
         return new Watcher(number, machine, elsewhere, world, model);
       }),
     );
+    for (const machine of machines) machine.betweenSlices = () => this.#betweenSlices(machine);
+  }
+
+  /** A member reads its open streams also while it accepts no other request, so they see its intermediate states. */
+  #betweenSlices(machine: Machine): void {
+    const { phase, scenario } = this.#world;
+    if (phase !== "faults" || scenario.slices === null) return;
+    for (const watcher of this.watchers) {
+      if (watcher.machine !== machine || this.#rng.float() >= scenario.slices.watchRequestProbability) continue;
+      const isSent = watcher.request();
+      if (isSent && !machine.isServing) this.#world.count("watch requests while a snapshot loads");
+    }
   }
 
   /** Sends several requests to one machine: at once, or spread over about one step of its disk or of the network. */
   burst(machine: Machine, of: Burst): void {
     const { scheduler, scenario } = this.#world;
     const spreadMs = this.#rng.pick([0, scenario.disk.syncMs, scenario.network.delayMs]);
-    const soon = (action: () => void): void =>
-      void scheduler.after(this.#rng.exponential(spreadMs * 1000), () => {
+    const soon = (action: () => void, afterMs = 0): void =>
+      void scheduler.after(afterMs * 1000 + this.#rng.exponential(spreadMs * 1000), () => {
         if (this.#world.phase === "faults") action();
       });
     for (const kind of BURSTS[of]) soon(() => this.keys.send(machine, kind));
     if (of === "short lease") soon(() => this.leases?.grantShort(machine));
+    if (of === "mixed" || of === "changes") {
+      soon(() => this.leases?.act(machine));
+      soon(() => this.#ranges?.act(machine));
+    }
+    if (of === "changes") {
+      for (let i = 0; i < ADMINISTRATIVE_CHANGES; i++) soon(() => this.#operator.administer(machine));
+      if (this.#rng.float() < 0.8) soon(() => this.#history?.compactAll(machine), COMPACTION_AFTER_MS);
+    }
     if (of !== "mixed") return;
-    soon(() => this.leases?.act(machine));
     soon(() => this.#history?.act(machine));
     for (const watcher of this.watchers) if (watcher.machine === machine) soon(() => watcher.act());
     if (this.#rng.float() < 0.5) soon(() => this.#inspector.act(machine));

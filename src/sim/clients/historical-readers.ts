@@ -54,9 +54,12 @@ export class HistoricalReaders {
 
   /** Compacts up to the newest revisions, which watchers and readers may still need, or reads around them. */
   act(machine: Machine): void {
-    const revision = Math.max(1, this.#parts.model.revision - this.#rng.below(2));
-    if (this.#rng.float() < 0.4) this.#compact(machine, revision);
+    if (this.#rng.float() < 0.4) this.compactAll(machine);
     else this.#issue(machine, this.#rng.pick(this.#kinds));
+  }
+
+  compactAll(machine: Machine): void {
+    this.#compact(machine, Math.max(1, this.#parts.model.revision - this.#rng.below(2)));
   }
 
   #next(): void {

@@ -22,6 +22,8 @@ import type { HistoricalReaderParts } from "./historical-readers.ts";
 
 const KEYS = ["r0", "r1", "r2", "r3", "r4", "r5", "r6", "r7"] as const;
 const ALL: Bounds = { from: "r", to: "s" };
+/** Also the keys of the other clients. */
+const EVERY_KEY: Bounds = { from: "a", to: "z" };
 /** A compare asks whether a range is unchanged within at most this many revisions. */
 const RECENT = 30;
 
@@ -36,11 +38,25 @@ export class RangeClients {
   readonly #rng: Prng;
   #written = 0;
 
-  constructor(parts: HistoricalReaderParts, plan: SlicePlan) {
+  constructor(parts: HistoricalReaderParts, plan: SlicePlan, machines: readonly Machine[]) {
     this.#parts = parts;
     this.#plan = plan;
     this.#rng = parts.world.rng("ranges");
     this.#next();
+    // Only a read that begins just before a snapshot is installed is still running when its store is replaced.
+    const { world } = parts;
+    world.onTransition("snapshot arrival", ({ subject }) => {
+      world.scheduler.after(0, () => world.hasLoad && this.#read(machines[subject] as Machine, EVERY_KEY, true));
+    });
+  }
+
+  act(machine: Machine): void {
+    this.#write(machine);
+    this.#read(machine, EVERY_KEY);
+  }
+
+  #write(machine: Machine): void {
+    this.#rng.pick([this.#fill, this.#fill, this.#delete, this.#deleteIfOld]).call(this, machine, this.#bounds());
   }
 
   /** Sends a write, and reads while members are likely to be applying it. */
@@ -52,7 +68,7 @@ export class RangeClients {
     later(this.#plan.everyMs, (machine) => {
       this.#next();
       if (!world.hasLoad) return;
-      this.#rng.pick([this.#fill, this.#fill, this.#delete, this.#deleteIfOld]).call(this, machine, this.#bounds());
+      this.#write(machine);
       const applyMs = 2 * world.scenario.network.delayMs + KEYS.length * this.#plan.pauseMs;
       for (const read of [this.#readKey, this.#read, this.#readTwice])
         later(applyMs, (other) => world.hasLoad && read.call(this, other));
@@ -78,15 +94,14 @@ export class RangeClients {
     });
   }
 
-  #read(machine: Machine): void {
-    const serializable = this.#rng.float() < 0.7;
-    const text = `${machine.name} get r to s${serializable ? " serializable" : ""}`;
+  #read(machine: Machine, bounds: Bounds = ALL, serializable: boolean = this.#rng.float() < 0.7): void {
+    const text = `${machine.name} get ${bounds.from} to ${bounds.to}${serializable ? " serializable" : ""}`;
     this.#parts.probes.issue({
       machine,
       text,
       isLinearizable: !serializable,
-      send: ({ kv }) => kv.range(RangeRequest.create({ ...keysOf(ALL), serializable })),
-      check: ({ kvs }, revision) => this.#expectRange(text, ALL, revision, kvs),
+      send: ({ kv }) => kv.range(RangeRequest.create({ ...keysOf(bounds), serializable })),
+      check: ({ kvs }, revision) => this.#expectRange(text, bounds, revision, kvs),
     });
   }
 

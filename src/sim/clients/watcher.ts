@@ -103,22 +103,30 @@ export class Watcher {
     return this.#checker.lack ?? this.#connection?.sides.lack ?? null;
   }
 
-  /** Creates another watch, asks for progress, or stops reading for a while. */
+  /** Sends a request, stops reading for a while, or does both. */
   act(): void {
-    const connection = this.#connection;
-    if (connection === null) return;
-    const { process, stream, sides } = connection;
+    if (this.#connection === null) return;
     const which = this.#rng.float();
     if (which < 0.2) {
       const stallUs = Math.round(this.#rng.float() ** 2 * STALL_MAX_US);
       this.#world.log("client", () => `${this.#name()} stops reading for ${stallUs / 1000} ms`);
       this.#readsAtUs = Math.max(this.#readsAtUs, this.#world.scheduler.nowUs + stallUs);
     }
+    if (which > 0.1) this.request();
+  }
+
+  /** Creates another watch, asks for progress, or does both. Returns false if it has no open stream. */
+  request(): boolean {
+    const connection = this.#connection;
+    if (connection === null) return false;
+    const { process, stream, sides } = connection;
+    const which = this.#rng.float();
     // The server reads no requests from a stream that is blocked.
     this.#machine.run(process, () => {
-      if (which > 0.1 && which < 0.75 && connection === this.#connection && !stream.blocked) sides.add(stream);
-      if (which > 0.4 && connection === this.#connection && !stream.blocked) stream.progress();
+      if (which < 0.7 && connection === this.#connection && !stream.blocked) sides.add(stream);
+      if (which > 0.3 && connection === this.#connection && !stream.blocked) stream.progress();
     });
+    return true;
   }
 
   /** Whether the watch may restart at another revision. Otherwise it must be left to catch up. */

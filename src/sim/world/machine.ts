@@ -9,7 +9,7 @@ import type { ClusterTransportHandler } from "../../env/transport.ts";
 import { openMemoryBackend } from "../../etcd/backend/memory.ts";
 import { bootstrapStateOf } from "../../etcd/cluster/bootstrap.ts";
 import { initialMember } from "../../etcd/cluster/members.ts";
-import { Member } from "../../etcd/member/member.ts";
+import type { Member } from "../../etcd/member/member.ts";
 import type { MemberOptions } from "../../etcd/member/options.ts";
 import { type MemberStorage, openStorage, storageWith } from "../../etcd/member/storage.ts";
 import type { ClusterMember, Configuration, Identity, Message } from "../../etcd/model.ts";
@@ -31,6 +31,7 @@ import { withLateCommits } from "./late-commits.ts";
 import { LogCompactions } from "./log-compactions.ts";
 import type { Network } from "./network.ts";
 import type { MemberObserver, Observed } from "./observer.ts";
+import { SlowReadingMember } from "./slow-reads.ts";
 import type { NetworkPort, NetworkProcess } from "./streams.ts";
 import { TransportTap } from "./transport-tap.ts";
 import { machineName, memberId, type World } from "./world.ts";
@@ -89,6 +90,8 @@ export class Machine implements NetworkPort, Observed {
   readonly logCompactions: LogCompactions;
   readonly addresses: Set<string>;
   readonly tap: TransportTap;
+  /** Called in the member's process before each turn of work that takes many turns, such as loading a snapshot. */
+  betweenSlices: (() => void) | null = null;
   readonly #parts: MachineParts;
   readonly #rng: Prng;
   #process: Process | null = null;
@@ -371,7 +374,7 @@ export class Machine implements NetworkPort, Observed {
 
   #serve(process: Process, options: MemberOptions): void {
     const { world, hooks } = this.#parts;
-    const member = new Member(options);
+    const member = new SlowReadingMember(options, world, this.#rng);
     const requests = new KvService(member, null);
     process.member = member;
     const { clock, electionMs, learnersMax = Number.POSITIVE_INFINITY } = options;
@@ -437,7 +440,10 @@ export class Machine implements NetworkPort, Observed {
     const step = (): void => {
       const mayCrash = plan !== null && process.member?.isBetweenSlices && world.phase === "faults";
       if (mayCrash && this.#rng.float() < plan.crashProbability) this.#crashBetweenSlices();
-      else this.#changes(turn);
+      else {
+        if (share > 0) this.betweenSlices?.();
+        this.#changes(turn);
+      }
     };
     if (plan !== null) world.count("turns between slices");
     world.scheduler.after(delayUs + 1, () => this.run(process, step));
