@@ -51,7 +51,8 @@ export interface InstanceSummary {
   readonly isDisabled?: true;
   /**
    * The time in which the gateway could not see its calls, and why. `onlyDelayed`: those calls were sent afterwards, so
-   * the time hides no errors. Absent if there was none.
+   * the time hides no errors. Absent if there was none. Up to 0.10.0, there is neither `onlyDelayed` nor `atWorst`, so
+   * unseen time leaves every limit undecided, also in `check`.
    */
   readonly unseen?: { readonly ns: number; readonly reason: string; readonly onlyDelayed?: true };
   /**

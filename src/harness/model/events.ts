@@ -88,7 +88,7 @@ export type RunEvent = { readonly atNs: number } & (
   | { readonly kind: "member-started"; readonly member: string; readonly pid: number; readonly downSinceNs?: number }
   /**
    * An external member's address has begun to respond with another id, and the member list agrees. Ids are in hex.
-   * Absent up to 0.9.0.
+   * Absent up to 0.9.0, so `check` still fails such a run for a member that was replaced.
    */
   | { readonly kind: "member-replaced"; readonly member: string; readonly formerId: string; readonly memberId: string }
   /**
@@ -104,7 +104,10 @@ export type RunEvent = { readonly atNs: number } & (
       readonly crashed: boolean;
       /** The crash signature, or the message of a planned exit. Absent if there was none, and in earlier versions. */
       readonly reason?: string;
-      /** The line in which the process refused one of its flags, which is no crash. Absent up to 0.9.0. */
+      /**
+       * The line in which the process refused one of its flags, which is no crash. Absent up to 0.9.0, so `check` still
+       * fails such a run.
+       */
       readonly refusal?: string;
     }
   /** The first log with this signature: of a sanitizer's report, or of a match of `failOnLog`. Absent up to 0.4.0. */
@@ -117,9 +120,12 @@ export type RunEvent = { readonly atNs: number } & (
     }
   /** The members' logs may hold a failure that was not recorded. */
   | { readonly kind: "log-unchecked"; readonly reason: string }
-  /** These processes of a helper role gave `failOnLog` nothing to search. Absent up to 0.10.0. */
+  /**
+   * These processes of a helper role gave `failOnLog` nothing to search. Absent up to 0.10.0, so `check` still calls
+   * such a run INCONCLUSIVE.
+   */
   | { readonly kind: "log-empty"; readonly role: string; readonly members: readonly string[] }
-  /** An application's lines are no longer searched for the pattern of `key`, such as `leads.from`. */
+  /** An application's lines are no longer searched for the pattern of `key` (`leads.from`). Absent up to 0.9.0. */
   | { readonly kind: "pattern-timed-out"; readonly app: string; readonly key: string; readonly pattern: string }
   /** The member had not exited `afterNs` after a fault's stop signal, so faultline killed it. Absent up to 0.4.0. */
   | { readonly kind: "stop-timed-out"; readonly member: string; readonly afterNs: number }
@@ -336,6 +342,7 @@ export type RunEvent = { readonly atNs: number } & (
 export const STOP_CAUSES = ["violation", "crash", "liveness", "threshold"] as const;
 export type StopCause = (typeof STOP_CAUSES)[number];
 
+/** Releases up to 0.9.0 had neither `flag` nor `pattern`. */
 export type EarlyEnd = "limit" | "quota" | "flag" | "pattern" | StopCause;
 
 export type DeniedCheck = Extract<RunEvent, { kind: "check-denied" }>;

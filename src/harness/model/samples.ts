@@ -152,7 +152,8 @@ export type OutageSubject = OperationClass | "requests";
 
 /**
  * The longest gaps between successes that overlap an interval. Open loops only. A gap is idle, and no outage, if no
- * request failed, was dropped or waited long in it. Up to 0.9.0, every gap counted as an outage.
+ * request failed, was dropped or waited long in it. Up to 0.9.0, every gap counted as an outage. Up to 0.10.0, an
+ * interval that ends at a fault also has the outage that the fault caused.
  */
 export interface RequestOutages {
   /** Per class that was sent, the longest outage, or 0. */

@@ -51,7 +51,11 @@ export interface SuiteRun {
   readonly gate?: HistoryGate;
   /** The limits that were applied to its reports folder, recorded for the same reason. Absent up to 0.10.0. */
   readonly keep?: Retention;
-  /** The commit of each target that is built from git, unless one of its entries has a `build`. */
+  /**
+   * The commit of each target that is built from git, unless one of its entries has a `build`. Absent up to 0.9.0, like
+   * `commitLogs`, `bisect`, and an entry's `bisect`, `planDigest`, `onsets` and `slowerFunction`. The builds of such a
+   * history still count as the last that passed, and as the first that failed.
+   */
   readonly commits?: Readonly<Record<string, string>>;
   /** Only in a shard: the commits from which `merge` takes those behind a failure. */
   readonly commitLogs?: readonly CommitLog[];
@@ -195,7 +199,7 @@ export interface SuiteEntry {
   readonly noisyFigures?: readonly SuiteMetric[];
   /**
    * The metrics that only runs with a stall of the host have measured. They are shown as doubtful, and are not among
-   * `figures`, so that they enter no baseline.
+   * `figures`, so that they enter no baseline. Absent up to 0.9.0, which dropped them.
    */
   readonly stalledFigures?: readonly SuiteMetric[];
   /** Metrics that the suite names, but that `figures` lacks, such as for too few samples. */

@@ -37,7 +37,9 @@ const TARGET_FILE_MAX_BYTES = 2 ** 20;
 const STORED = z.object({
   format: z.literal(1),
   quoted: z.array(z.string()),
+  // Absent up to 0.9.0: see `withholdInTargetFile`.
   withheld: z.array(z.string()).optional(),
+  // Absent up to 0.10.0, so only the recognized secrets of the applications' files are withheld for such a run.
   printed: z.array(z.object({ value: z.string(), before: z.string().optional() })).optional(),
 });
 
@@ -117,8 +119,9 @@ export function addSecretsOfRun(folder: string): void {
 }
 
 /**
- * Releases up to 0.9.0 did not store what the logs quote of a target file's commands. The hash keeps someone else's run
- * folder from naming any other file.
+ * Releases up to 0.9.0 did not store what the logs quote of a target file's commands, so those values can be withheld
+ * only while that file is unchanged and in its place. The hash keeps someone else's run folder from naming any other
+ * file.
  */
 function withholdInTargetFile({ target }: Plan): void {
   if (!isFileTarget(target)) return;

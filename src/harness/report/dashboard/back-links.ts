@@ -35,7 +35,10 @@ export function pagesOf(reportsDir: string, { night }: Pick<SuiteRun, "night">):
   return folder === null ? [] : filesIn(folder).filter((file) => file.endsWith(".html"));
 }
 
-/** Adds or corrects the line in every page of the suite run that can be written. */
+/**
+ * Adds or corrects the line in every page of the suite run that can be written, and changes nothing else in it. The
+ * pages of releases up to 0.9.0 were written without it.
+ */
 export function linkPages(reportsDir: string, suiteRun: SuiteRun): void {
   ifPossible(() => {
     for (const page of pagesOf(reportsDir, suiteRun)) ifPossible(() => linkPage(reportsDir, suiteRun, page));

@@ -1,4 +1,7 @@
-/** Measures the outages and recoveries of a stored run again, because releases up to 0.9.0 could get them wrong. */
+/**
+ * Measures the outages and recoveries of a stored run again, because releases up to 0.9.0 could get them wrong. That is
+ * impossible for a run in epochs, and for an application's calls, which are not stored.
+ */
 
 import { disruptionsOf } from "../../checks/liveness/disruptions.ts";
 import { RECOVERY_ELECTIONS } from "../../checks/liveness/liveness.ts";

@@ -89,7 +89,7 @@ export function withExample(evidence: Evidence): Evidence {
   return RUN_COUNT.test(summary) ? { example: summary.replace(RUN_COUNT, ""), ...evidence } : evidence;
 }
 
-/** For the evidence of a suite run as a whole, whose entries are `runs`. */
+/** For the evidence of a suite run as a whole, whose entries are `runs`. Up to 0.9.0, a warning has no `suspected`. */
 export function withSeriesFacts(evidence: Evidence, runs: readonly SuiteEntry[]): Evidence {
   const { kind, subject, summary } = evidence;
   const run = runs.find(

@@ -93,6 +93,7 @@ const attempt = z.object({
   stalledFigures: z.array(SUITE_METRIC).optional(),
   serviceLevels: z.array(serviceLevel).optional(),
   comparison: ENTRY_COMPARISON.optional(),
+  // Absent up to 0.9.0.
   findings: z.array(z.object({ failure: FAILURE, folder: text })).optional(),
   bisectEnds: z.object({ good: text, bad: text }).optional(),
   shrinkCommand: text.optional(),

@@ -70,7 +70,8 @@ export interface ReportsFolder {
 
 /**
  * Deletes what exceeds the `keep` limits of the current suite run, if it has any, from the folders that have a journal
- * of its suite. Returns whether it deleted anything. Throws system errors.
+ * of its suite. A suite run that was merged up to 0.10.0 has none, and is never deleted. Returns whether it deleted
+ * anything. Throws system errors.
  */
 export function pruneSuiteRuns(
   { suite, night, keep }: Pick<SuiteRun, "suite" | "night" | "keep">,
