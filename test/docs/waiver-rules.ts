@@ -151,7 +151,7 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
     ],
     limits: [
       "A latency threshold still fails if it is also missed without the requests that ran during a stall or in the backlog after a stall.",
-      `A throughput threshold still fails if at least ${percent(UNTHROTTLED_SHARE_MIN)} of the load ran without throttling, and the throughput of that part was below the minimum too. Time in which the members themselves used up the CPU quota counts as time without throttling. A hidden quota, or the share of a busy host, is taken to be the CPU that the run received. If the run reaches a quota on such a busy host, the members' share of what it received does not count.`,
+      `A throughput threshold still fails if at least ${percent(UNTHROTTLED_SHARE_MIN)} of the load ran without throttling, and the throughput of that part was below the minimum too. Time in which the members themselves used up the CPU quota counts as time without throttling. A hidden quota, or the share of a busy host, is taken to be the CPU that the run received. That does not hold once the run has reached a quota on such a busy host, because even a correct store may take most of the little CPU that the run then receives.`,
       "A throughput threshold still fails if an open-loop phase schedules too few requests to reach the minimum.",
       "A throughput threshold still fails if the store rejects so many requests, for a reason other than overload, that it cannot reach the minimum.",
       "A throughput threshold still fails if the plan itself limits the CPU with `resources.cpus`.",
@@ -246,7 +246,7 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
       "A run was inconclusive, but the same plan was conclusive with other seeds. The waiver applies where faultline chooses the number of runs: for the plans under a suite's key `search`, in the command `fixed`, and for the thresholds of the command `compare`. It does not apply to `run --repeat` or `run --vary`, where every run that you ask for must be conclusive.",
     limits: [
       inconclusiveShare(inconclusiveRuns["unlucky-seeds"]),
-      "It does not cover a threshold on `outage` if a longer one may hide in an idle gap of that run.",
+      "The waiver does not cover a threshold on `outage` if a longer outage may hide in an idle gap of that run.",
     ],
   },
   "generated-plans": {
@@ -288,7 +288,7 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
   },
   "ended-early": {
     condition:
-      "`hunt`, `shrink` or `fixed` stopped a run early, because a member crashed or because faultline itself was interrupted. Some checks could therefore not finish.",
+      "`hunt`, `shrink`, `fixed` or `bisect` stopped a run early, because a member crashed or because faultline itself was interrupted. Some checks could therefore not finish.",
     limits: [
       "The waiver covers only the unfinished checks. The command still reports the crash or the interruption, and every failure that happened earlier in the run.",
     ],
