@@ -13,6 +13,7 @@ import { BUILT_IN as registry } from "../../../src/harness/registry.ts";
 import { baselineBlocks, baselineRows, shownStandings } from "../../../src/harness/report/text/baselines.ts";
 import { type HuntInput, huntInPods } from "../../../src/harness/reproduce/hunt/fan-out.ts";
 import { outcomeOfHunt } from "../../../src/harness/reproduce/hunt/report/outcome.ts";
+import { seedAfter } from "../../../src/harness/run/series/seeds.ts";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import type { Attempt } from "../../../src/harness/suite/attempt.ts";
 import { mergeFolders } from "../../../src/harness/suite/folder/merge-folders.ts";
@@ -65,7 +66,7 @@ describe("a hunt", () => {
         for (let i = 0; i < plansMax && i * 5000 < budgetMs; i++) {
           await job.sleep(5000);
           if (pod.isStopped || pod.state.phase === "ended") return;
-          const seed = first + i * seedStep;
+          const seed = seedAfter(first, i * seedStep);
           ran.push(seed);
           pod.report({
             run: runOf(seed, broken.includes(seed)),
@@ -77,8 +78,8 @@ describe("a hunt", () => {
       },
     );
     const reportsDir = newFolder();
-    const run = async (plansMax: number | undefined, budgetMs = 3_600_000) => {
-      const request = { target: { kind: "ts" }, targetText: "ts", seed: 10, budgetMs, plansMax };
+    const run = async (plansMax: number | undefined, budgetMs = 3_600_000, seed = 10) => {
+      const request = { target: { kind: "ts" }, targetText: "ts", seed, budgetMs, plansMax };
       const { result, shards } = await huntInPods(request, { registry, reportsDir }, job, job.context);
       const facts = { interruptedBy: job.context.interruption.by, durationMs: 0, detailsOf: () => [] };
       return { result, outcome: withShards(outcomeOfHunt(result, facts), shards) };
@@ -134,6 +135,14 @@ describe("a hunt", () => {
       );
     },
   );
+
+  test("goes on with 0 after the highest seed, also in a pod that replaces another", async () => {
+    const highest = Number.MAX_SAFE_INTEGER;
+    const { ran, run } = hunting(3, [], (pod, seed) => seed === 0 && pod.evict());
+    const { result, outcome } = await run(7, undefined, highest - 1);
+    assert.deepEqual(sorted(ran), [0, 1, 2, 3, 4, highest - 1, highest]);
+    assert.deepEqual([outcome.status, result.plans], ["PASS", 7]);
+  });
 
   test("keeps the finding and the plan of a pod that is evicted without a grace period", async () => {
     const { reportsDir, run } = hunting(2, [11], (pod, seed) => seed === 11 && pod.kill({ isEvicted: true }));

@@ -150,7 +150,7 @@ class CostRunner {
   /** The builds take turns at going first, so that an effect of their order cannot be confirmed as a regression. */
   #nextRequest(): Omit<CostPairRequest, "cases" | "status"> {
     const { plan, seed } = this.#options;
-    const first = (seed + this.#samples.length) % 2 === 0 ? "a" : "b";
+    const first = seed % 2 === this.#samples.length % 2 ? "a" : "b";
     return { folder: this.#folder, builds: this.#builds, plan, seed: this.#prng.below(1_000_000), first };
   }
 

@@ -24,6 +24,7 @@ import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { unlessForced, unlessInterrupted } from "../../run/hooks.ts";
 import { refuseImpossible } from "../../run/launch/possible.ts";
 import type { LoadedPlan } from "../../run/plan-file.ts";
+import { seedAfter } from "../../run/series/seeds.ts";
 import { Series, type SeriesContext } from "../../run/series/series.ts";
 import { type Lineage, lineageOf } from "../../targets/lineage.ts";
 import { asWritten, withOneOrigin } from "../../targets/one-origin.ts";
@@ -170,7 +171,7 @@ async function openSession(
   if (origin !== undefined) record.origin = origin;
   const earlierRuns = sum(Object.values(record.builds).map(({ observations }) => observations.length));
   // One run at a time: a failure rate depends on the load of the host, which must be the same for all builds.
-  const series = new Series(options, { budgetMs, firstSeed: record.seed + earlierRuns });
+  const series = new Series(options, { budgetMs, firstSeed: seedAfter(record.seed, earlierRuns) });
   const ends = [good, bad].map((end) => lineage.targetOf(end));
   const find = (named: NamedTarget): Promise<ResolvedBuild> =>
     plan.costs === undefined ? findBuild(named, { ...options, plan: launched }) : findCostBuild(named, ends, options);

@@ -14,6 +14,7 @@ import { BUILT_IN } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { checkReportsDir } from "../../run/folder.ts";
 import { writePack } from "../../run/pack/file.ts";
+import { placesAfter, seedAfter } from "../../run/series/seeds.ts";
 import { Series, type SeriesContext } from "../../run/series/series.ts";
 import { RUN_FILES, unredactedMode } from "../../stored/run-files.ts";
 import { type FanOutRuntime, fanOut, type ShardResults } from "../../worker/fan-out.ts";
@@ -122,12 +123,13 @@ export async function huntInPods(
   };
   const merged = new MergedHunt(reportsDir, context, new HuntFeedback(registry, findings), request);
   const work = async (shard: RemoteShard, elapsedMs: () => number): Promise<void> => {
-    const share = new SeedShare(seed, plansMax, shard.shard);
+    // The share counts places after the first seed, because the seeds themselves may wrap around.
+    const share = new SeedShare(0, plansMax, shard.shard);
     const all = share.missing;
     const input = (): HuntInput => ({
       ...common,
       reportsDir: portablePath(reportsDir),
-      seed: share.rest.first,
+      seed: seedAfter(seed, share.rest.first),
       seedStep: share.rest.step,
       plansMax: share.missing,
       budgetMs: budgetMs - elapsedMs(),
@@ -135,7 +137,7 @@ export async function huntInPods(
     const take = async (report: HuntReport): Promise<void> => {
       if ("shrunk" in report)
         return await merged.addShrunk(report, shard).catch((error) => merged.series.stopAtFullDisk(error));
-      share.add(report.run.plan.seed);
+      share.add(placesAfter(seed, report.run.plan.seed));
       await merged.addRun(report, shard, elapsedMs());
       await request.onProgress?.(merged.soFar);
     };

@@ -32,6 +32,7 @@ import { unlessInterrupted } from "../../run/hooks.ts";
 import { refuseImpossible } from "../../run/launch/possible.ts";
 import { networkNeedOf } from "../../run/launch/private-network.ts";
 import type { LoadedPlan } from "../../run/plan-file.ts";
+import { seedAfter } from "../../run/series/seeds.ts";
 import { Series, type SeriesContext } from "../../run/series/series.ts";
 import { suppliesSecret } from "../../secrets/private-run.ts";
 import { RunFileError } from "../../stored/run-file-error.ts";
@@ -195,7 +196,8 @@ export async function huntTarget(
     feedback,
     isQuiet: observer !== undefined,
     run: async (index) => {
-      const next = nextPlan(seed + index * seedStep, { ...space, traffic, planIndex: index }, feedback, queue);
+      const planSeed = seedAfter(seed, index * seedStep);
+      const next = nextPlan(planSeed, { ...space, traffic, planIndex: index }, feedback, queue);
       const startMs = series.elapsedMs;
       const end = queue.start(next.goal, loadDurationMs(next.plan));
       const { ran, events, pairs } = await runGenerated(next, `plan ${index + 1}`, trials, space);

@@ -19,6 +19,7 @@ import { exitCodeOfError } from "../error.ts";
 import type { Interruption, Progress } from "../hooks.ts";
 import { failuresBefore } from "../write-error.ts";
 import { Lanes } from "./lanes.ts";
+import { seedAfter } from "./seeds.ts";
 
 /** The estimated time of a run outside its phases: launching, settling and checking. */
 export const RUN_OVERHEAD_MS = 3000;
@@ -141,8 +142,8 @@ export class Series {
   /** The seeds from `firstSeed` on, `seedStep` apart. */
   nextSeed(): number {
     const seed = this.#seed;
-    this.#seed += this.#seedStep;
-    return seed % Number.MAX_SAFE_INTEGER;
+    this.#seed = seedAfter(seed, this.#seedStep);
+    return seed;
   }
 
   /** Yields 0, 1, ... below `count`. Ends early if `isStopped`, or when at most `reserveMs` of the budget is left. */

@@ -32,6 +32,16 @@ test("seeds are consecutive", () => {
   assert.deepEqual([series.nextSeed(), series.nextSeed()], [7, 8]);
 });
 
+test("the highest seed is used as it is, and 0 follows it", () => {
+  const highest = Number.MAX_SAFE_INTEGER;
+  const seedsFrom = (firstSeed: number, seedStep: number): number[] => {
+    const series = new Series(new FakeContext(), { firstSeed, seedStep });
+    return Array.from({ length: 5 }, () => series.nextSeed());
+  };
+  assert.deepEqual(seedsFrom(highest - 1, 1), [highest - 1, highest, 0, 1, 2]);
+  assert.deepEqual(seedsFrom(highest - 1, 3), [highest - 1, 1, 4, 7, 10]);
+});
+
 test("a run is timed and counted, and its label precedes its progress on the status line", async () => {
   const context = new FakeContext();
   const series = new Series(context);
