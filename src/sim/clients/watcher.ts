@@ -115,18 +115,19 @@ export class Watcher {
     if (which > 0.1) this.request();
   }
 
-  /** Creates another watch, asks for progress, or does both. Returns false if it has no open stream. */
+  /** Creates another watch, asks for progress, or does both. Returns false if the server would not read that. */
   request(): boolean {
     const connection = this.#connection;
     if (connection === null) return false;
     const { process, stream, sides } = connection;
     const which = this.#rng.float();
+    const isRead = !stream.blocked;
     // The server reads no requests from a stream that is blocked.
     this.#machine.run(process, () => {
       if (which < 0.7 && connection === this.#connection && !stream.blocked) sides.add(stream);
       if (which > 0.3 && connection === this.#connection && !stream.blocked) stream.progress();
     });
-    return true;
+    return isRead;
   }
 
   /** Whether the watch may restart at another revision. Otherwise it must be left to catch up. */

@@ -14,6 +14,7 @@ import { refuseImpossible } from "../../run/launch/possible.ts";
 import { runtimeOfPlan } from "../../run/launch/prepare.ts";
 import { withCluster } from "../../run/launch/with-cluster.ts";
 import type { RunResult } from "../../run/options.ts";
+import { seedAfter } from "../../run/series/seeds.ts";
 import { runPlan } from "../../run-plan.ts";
 import { UNKNOWN_COMPILER } from "../../targets/go-etcd-version.ts";
 import { areSameBuilds, sameBuildText } from "../../targets/same-build.ts";
@@ -121,7 +122,7 @@ export async function qualifyBuild(
   const attempt = (number: number, attemptProgress: Progress): Promise<RunResult> =>
     runPlan({
       ...options,
-      plan: { ...withTarget(safety, target, options.registry), seed: seed + number },
+      plan: { ...withTarget(safety, target, options.registry), seed: seedAfter(seed, number) },
       // The comparison's command would not repeat this run.
       command: undefined,
       label,
