@@ -172,6 +172,12 @@ export class Acknowledgements {
     return this.#longestIn(subject, spans, phases)?.outage ?? null;
   }
 
+  /** Whether the subject was already in an outage at that instant, and not just between two sparse requests. */
+  isOutageUnderWay(subject: Subject, atNs: number, phases: readonly LoadedTime[]): boolean {
+    const near = this.#loadedGapsOf(subject, phases).gaps.near([{ startNs: atNs, endNs: atNs + 1 }]);
+    return [...near].some((gap) => isWithin(atNs, gap) && isUnderWay(gapBefore(gap, atNs)));
+  }
+
   /** Only the time in which the subject was being sent counts. Returns null if none of it overlaps a span. */
   #longestIn(
     subject: Subject,

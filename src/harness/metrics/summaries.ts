@@ -290,8 +290,9 @@ class Summarizer {
         const own = intervals.filter(({ faults }) => faults.includes(fault));
         const outage = outageIn(own);
         if (outage === null) return [];
-        const met = own.find(({ endNs }) => endNs > outage.startNs) ?? outage;
-        return [{ fault, ...outage, metNs: Math.max(outage.startNs, met.startNs) }];
+        const { startNs } = own.find(({ endNs }) => endNs > outage.startNs) ?? outage;
+        const wasUnderWay = this.#acknowledged.isOutageUnderWay("writes", startNs, this.#periods.loaded);
+        return [{ fault, ...outage, metNs: wasUnderWay ? Math.max(outage.startNs, startNs) : outage.startNs }];
       }),
     };
   }

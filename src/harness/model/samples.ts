@@ -421,7 +421,10 @@ export interface Overview extends IntervalSummary {
   readonly phases: readonly string[];
   /** The longest outage of all writes, whether or not there were faults. Null if there was none. */
   readonly writeOutage: Outage | null;
-  /** The longest of those times that overlaps each fault, and when it met that fault, which is absent up to 0.10.0. */
+  /**
+   * The longest of those times that overlaps each fault. `metNs` is when the fault began if writes had already failed or
+   * waited long by then, and otherwise `startNs`. It is absent up to 0.10.0.
+   */
   readonly faultOutages: readonly (Outage & { readonly fault: string; readonly metNs?: number })[];
   /** The same intervals by condition. Absent without faults, and in runs of earlier versions. */
   readonly conditions?: Readonly<Partial<Record<Condition, IntervalSummary>>>;

@@ -144,6 +144,29 @@ test("a pause that was under way is not put down to the fault that it met, even 
   }
 });
 
+test("the idle time between sparse writes does not put a pause before the fault that caused it", () => {
+  const freeze = { name: "freeze", members: ALL, frozen: ALL, from: 4, to: 9 };
+  for (const seed of [2, 3]) {
+    const { samples, verdict } = runOf({ faults: [freeze], ratePerSecond: 3, seed });
+    const pauseOf = (faultOutages: typeof samples.overview.faultOutages) =>
+      measuredSentences(
+        { ...samples, overview: { ...samples.overview, faultOutages }, electionTimeoutNs: 1e9 },
+        verdict,
+      ).at(-1);
+    const { faultOutages } = samples.overview;
+    assert.match(pauseOf(faultOutages), /, starting [1-3]\.\d s into the run, during freeze \(/);
+    const ofEarlierRelease = faultOutages.map(({ metNs: _, ...stored }) => stored);
+    assert.match(pauseOf(ofEarlierRelease), /, starting [1-3]\.\d s into the run \(/);
+  }
+});
+
+test("a pause that a fault causes when it returns is not put down to its earlier heal", () => {
+  const freeze = { name: "freeze", members: ALL, frozen: ALL, from: 4, to: 12 };
+  const faults = [{ ...freeze, frozen: [], from: 0.2, to: 0.4 }, freeze];
+  const { samples, verdict } = runOf({ faults, ratePerSecond: 3, seed: 3 });
+  assert.match(measuredSentences({ ...samples, electionTimeoutNs: 1e9 }, verdict).at(-1), / run, during freeze \(/);
+});
+
 test("a member that joins or leaves is named so, and no pause is counted from the time without it", () => {
   const swap = { name: "swap", members: ALL, joins: true, from: 2, to: 8 } as const;
   assert.match(sentencesOf({ faults: [swap] })[0], /^During swap, n4 \(added\) served (?!.*pausing)/);

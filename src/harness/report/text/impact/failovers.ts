@@ -122,13 +122,18 @@ function causeText(outage: Span, samples: Samples): string {
     samples.stretches?.find(({ faults }) => faults.includes(fault))?.startNs ?? startNs;
   const met = (samples.overview?.faultOutages ?? [])
     .filter((one) => one.startNs === startNs && one.endNs === endNs)
-    .map(({ fault, metNs = firstStartNs(fault) }) => ({ fault, leadNs: metNs - startNs }));
+    .map(({ fault, metNs }) => ({
+      fault,
+      leadNs: (metNs ?? firstStartNs(fault)) - startNs,
+      isMeasured: metNs !== undefined,
+    }));
   // An outage begins with the last success, which is always a little before the fault that causes it.
   const faults = met.flatMap(({ fault, leadNs }) => (leadNs < PAUSE_MIN_NS ? fault : []));
   const [later] = met.filter(({ leadNs }) => leadNs >= PAUSE_MIN_NS).sort((a, b) => a.leadNs - b.leadNs);
   if (later === undefined) return startText(outage, faults, samples);
   const start = faults.length === 0 ? "" : startText(outage, faults, samples);
-  return `${start}, ${formatDuration(later.leadNs)} before ${later.fault}`;
+  // Earlier releases did not record whether that lead was only the time between two sparse writes.
+  return later.isMeasured ? `${start}, ${formatDuration(later.leadNs)} before ${later.fault}` : start;
 }
 
 /** `faults` were active when the outage began. Empty if it is in no interval. */
@@ -136,6 +141,8 @@ function startText({ startNs, endNs }: Span, faults: readonly string[], samples:
   const atNs = startNs + BEFORE_HEAL_MAX * (endNs - startNs);
   const calm = samples.stretches?.findLast((one) => {
     if (one.faults.length > 0 || one.startNs > atNs) return false;
+    // An outage that began after a heal can only have met a later occurrence of that fault.
+    if (faults.length > 0 && one.startNs < startNs) return false;
     if (one.occurrences === undefined) return atNs < one.startNs + one.durationNs;
     // Only the first start of a repeated interval is known.
     return faults.length === 0 && Object.values(one.outagesNs).some((ns) => ns >= endNs - startNs);
