@@ -27,6 +27,15 @@ export function isUnderWay({ isIdle, startNs, endNs }: Gap): boolean {
   return !isIdle && endNs - startNs >= LONG_WAIT_MIN_NS;
 }
 
+/**
+ * The part of a gap that lies in a span which it overlaps. The last success is always a moment before the fault that
+ * causes an outage, and that moment is kept, so that the outage has the same length wherever it is stated.
+ */
+export function gapWithin(gap: Gap, span: Span): Gap {
+  const startNs = span.startNs - gap.startNs < LONG_WAIT_MIN_NS ? gap.startNs : span.startNs;
+  return { ...gap, startNs, endNs: Math.min(gap.endNs, span.endNs) };
+}
+
 /** The first injection at or after the instant; Infinity if there is none. */
 export function nextInjectionNs({ injectionsNs }: Division, fromNs: number): number {
   return injectionsNs[partitionPoint(injectionsNs, (atNs) => atNs < fromNs)] ?? Infinity;

@@ -9,7 +9,7 @@ import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../model/ope
 import type { Phase } from "../model/plan.ts";
 import type { Outage, OutageSubject, RequestOutages } from "../model/samples.ts";
 import { HEALING_NS } from "../model/sides.ts";
-import { type Gap, GapCuts, gapBefore, isUnderWay, nextInjectionNs } from "./gap-cuts.ts";
+import { type Gap, GapCuts, gapBefore, gapWithin, isUnderWay, nextInjectionNs } from "./gap-cuts.ts";
 import { type Interval, isWithin, lengthOf, type Span } from "./intervals.ts";
 import type { Division, LoadedTime } from "./periods.ts";
 import { SpanIndex } from "./span-index.ts";
@@ -38,6 +38,8 @@ export interface LongestGaps {
   /** 0 if there was none. */
   readonly outageNs: number;
   readonly idleNs: number;
+  /** The longest part of an outage that lay within the intervals. Only for those with faults. */
+  readonly withinNs?: number;
   /** Whether only the heal ended the outage, which makes it a lower bound. */
   readonly isUntilHeal: boolean;
   /** Whether an outage had not ended when the load did. */
@@ -52,6 +54,9 @@ export function requestOutagesOf(all: readonly LongestGaps[]): RequestOutages {
   for (const { subject, idleNs } of all)
     if (idleNs > (idleGapsNs[subject] ?? (longestNs[subject] as number))) idleGapsNs[subject] = idleNs;
   const { requests: outageNs, ...outagesNs } = longestNs;
+  const within = all.flatMap(({ subject, outageNs, withinNs = outageNs }) =>
+    subject !== "requests" && withinNs < outageNs ? [[subject, withinNs] as const] : [],
+  );
   const subjectsThat = (flag: "isUntilHeal" | "isUnended"): readonly OutageSubject[] => [
     ...new Set(all.flatMap((one) => (one[flag] ? one.subject : []))),
   ];
@@ -61,6 +66,7 @@ export function requestOutagesOf(all: readonly LongestGaps[]): RequestOutages {
     outagesNs,
     ...(outageNs !== undefined && { outageNs }),
     ...(Object.keys(idleGapsNs).length > 0 && { idleGapsNs }),
+    ...(within.length > 0 && { outagesWithinNs: Object.fromEntries(within) }),
     ...(outagesUntilHeal.length > 0 && { outagesUntilHeal }),
     ...(unendedOutages.length > 0 && { unendedOutages }),
   };
@@ -158,13 +164,27 @@ export class Acknowledgements {
     untilHeal: readonly OutageSubject[] = [],
   ): readonly LongestGaps[] {
     const cuts = new GapCuts(intervals, division);
+    const hasFaults = intervals.every(({ faults }) => faults.length > 0);
     return [...this.#byClass.keys(), "requests" as const].flatMap((subject) => {
       const longest = this.#longestIn(subject, intervals, phases, cuts);
       if (longest === null) return [];
       const { outage, idleNs, isUnended } = longest;
       const outageNs = outage === null ? 0 : lengthOf([outage]);
-      return { subject, outageNs, idleNs, isUntilHeal: outageNs > 0 && untilHeal.includes(subject), isUnended };
+      const within = hasFaults && outageNs > 0 && { withinNs: this.#longestWithinNs(subject, intervals, phases, cuts) };
+      const isUntilHeal = outageNs > 0 && untilHeal.includes(subject);
+      return { subject, outageNs, idleNs, ...within, isUntilHeal, isUnended };
     });
+  }
+
+  #longestWithinNs(subject: Subject, spans: readonly Span[], phases: readonly LoadedTime[], cuts: GapCuts): number {
+    const { lost, gaps } = this.#loadedGapsOf(subject, phases);
+    const wanted = new SpanSet(spans);
+    let longestNs = 0;
+    for (const gap of gaps.near(wanted.spans)) {
+      if (cuts.partOf(gap).isIdle && !lost.overlaps(gap)) continue;
+      for (const part of wanted.partsIn(gap)) longestNs = Math.max(longestNs, lengthOf([gapWithin(gap, part)]));
+    }
+    return longestNs;
   }
 
   /** The subject's longest outage that overlaps one of the spans, in its whole length; null if it had none. */
@@ -313,7 +333,7 @@ function lastsUntilHeal(outage: Span, faults: SpanSet): boolean {
 
 /**
  * The gaps between one subject's successes. Of those in the same groups of intervals, it keeps the longest outage and
- * the longest idle one, both in all and before a fault.
+ * the longest idle one, both in all and before a fault, and the outage with the longest part within a fault.
  */
 class Gaps {
   readonly #longest = new Map<string, Gap>();
@@ -423,6 +443,12 @@ class Gaps {
     const kind = `${groups[from]} ${groups[to]} ${meetsFault && isUnderWay(beforeFault(gap))}`;
     this.#keepLonger(kind, gap, (one) => one);
     if (meetsFault) this.#keepLonger(`${groups[from]} before a fault`, gap, beforeFault);
+    // Where a fault repeats, the longest gap across its start or its heal need not have the longest part within it.
+    if (to > from && !gap.isIdle) {
+      const partAt = (one: Gap, atNs: number): Gap => gapWithin(one, intervals[division.latestAt(atNs)] ?? one);
+      if (first.faults.length > 0) this.#keepLonger(`${kind} head`, gap, (one) => partAt(one, one.startNs));
+      if (last.faults.length > 0) this.#keepLonger(`${kind} tail`, gap, (one) => partAt(one, one.endNs - 1));
+    }
     return true;
   }
 

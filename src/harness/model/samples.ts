@@ -162,6 +162,11 @@ export interface RequestOutages {
   readonly outageNs?: number;
   /** The longest idle gap of each subject for which that is longer than its outage. Absent if there is none. */
   readonly idleGapsNs?: Readonly<Partial<Record<OutageSubject, number>>>;
+  /**
+   * For intervals with faults, the longest part of an outage that lay within them, per class for which that is shorter
+   * than its outage. Absent if there is none, for a side, and up to 0.10.0.
+   */
+  readonly outagesWithinNs?: Readonly<Partial<Record<OperationClass, number>>>;
   /** The outages that lasted until the heal, which makes them lower bounds. Up to 0.9.0, only sides had this. */
   readonly outagesUntilHeal?: readonly OutageSubject[];
   /** The outages that lasted until the end of the load, which makes them lower bounds. Absent up to 0.9.0. */

@@ -41,7 +41,10 @@ export interface Clause {
   /** Each member was asked for these, or owed them, and served none. */
   readonly stopped: readonly ServiceKind[];
   readonly served: readonly ServedClaim[];
-  /** No outage of what they served was longer. It is 0 if none was long enough to mention, and null if unknown. */
+  /**
+   * No outage of what they served lasted longer within the faults. It is 0 if none was long enough to mention, and null
+   * if that is unknown or holds only of the part within the faults.
+   */
   readonly pauseNs: number | null;
   /** Those of the members that paused or had errors, and that other faults had hit until just before. */
   readonly rejoining: NonNullable<FaultSummary["rejoining"]>;
@@ -88,7 +91,9 @@ export function clausesOf({ groups, summary }: FaultPeriod, periods: readonly Fa
         isViolated: services.every(({ isViolated }) => isViolated),
       };
     });
-    const pauseNs = longestNs < PAUSE_MIN_NS ? 0 : longestNs;
+    // A failover may outlast the short fault that caused it, and the members must not be said to have kept serving.
+    const isCut = served.some(({ service }) => service.isPauseCut);
+    const pauseNs = longestNs >= PAUSE_MIN_NS ? longestNs : isCut ? null : 0;
     const rejoining = (summary.rejoining ?? []).filter((one) =>
       served.some(({ member, service }) => member.member === one.member && hasFailedOrPaused(service)),
     );

@@ -46,8 +46,13 @@ export interface Service {
   readonly errors: number;
   /** The median of each class, with the most frequent class first. Empty if there were too few successes. */
   readonly mediansNs: readonly number[];
-  /** No outage was longer. Null for what has no outages: events, workloads, closed loops and a `change`. */
+  /**
+   * No outage lasted longer within the faults. Null for what has no outages: events, workloads, closed loops and a
+   * `change`.
+   */
   readonly pauseNs: number | null;
+  /** Set if an outage was long enough to mention only together with its time outside the faults. */
+  readonly isPauseCut?: true;
   /** How stale a serializable read became, or how far a watcher fell behind. Null if that is not known. */
   readonly behindNs: number | null;
   /** Whether linearizable reads returned old values. */
@@ -158,9 +163,13 @@ export function requestServices(measured: RequestMeasurements, durationNs: numbe
   const asked = measured.classes.filter((one) => requestsOf([one]) > 0);
   const ofMix = [...Map.groupBy(asked, kindOf)].sort(([a], [b]) => Number(a === "writes") - Number(b === "writes"));
   return [
-    ...ofMix.map(([kind, classes]) => {
-      const pauseNs = pauseNsOf(classes, measured);
-      return { ...requestService(kind, classes), pauseNs: pauseNs === null ? null : Math.min(pauseNs, durationNs) };
+    ...ofMix.map(([kind, classes]): Service => {
+      const service = requestService(kind, classes);
+      const wholeNs = pauseNsOf(classes, measured);
+      if (wholeNs === null) return service;
+      const within = { ...measured, outagesNs: { ...measured.outagesNs, ...measured.outagesWithinNs } };
+      const pauseNs = Math.min(pauseNsOf(classes, within) ?? wholeNs, durationNs);
+      return { ...service, pauseNs, ...(pauseNs < PAUSE_MIN_NS && wholeNs >= PAUSE_MIN_NS && { isPauseCut: true }) };
     }),
     ...workloadEntries(measured).map(([kind, summary]) => requestService(kind, [summary])),
   ];

@@ -62,6 +62,7 @@ const requestMeasurements = {
   outagesNs: z.partialRecord(operationClass, number),
   outageNs: number.optional(),
   idleGapsNs: z.partialRecord(outageSubject, number).optional(),
+  outagesWithinNs: z.partialRecord(operationClass, number).optional(),
   outagesUntilHeal: z.array(outageSubject).optional(),
   unendedOutages: z.array(outageSubject).optional(),
 };

@@ -202,6 +202,46 @@ test("the errors of requests that already hung are not a later fault's, and its 
   assert.doesNotMatch(measuredSentences(samples, verdict).at(-2), /failed|pausing/);
 });
 
+const LAT = { name: "lat", members: ALL, slowClients: ALL, delayMs: 5, from: 4, to: 9 };
+
+function withoutClients(members: readonly string[], from: number, to: number): TimedEffect {
+  return { name: "away", members, withoutClients: members, from, to, isUnrecorded: true };
+}
+
+test("a member's pause counts only as far as it lay within the fault", () => {
+  const cases = [
+    [LAT, withoutClients(ALL, 1, 4.6)],
+    [LAT, withoutClients(ALL, 8.4, 11)],
+    // The longer outage has the shorter part in the fault.
+    [
+      ...[1, 5, 9].map((from) => ({ ...LAT, from, to: from + 2 })),
+      withoutClients(ALL, 2.9, 4.5),
+      withoutClients(ALL, 6.4, 7.1),
+    ],
+  ];
+  for (const faults of cases)
+    for (const deadlineSeconds of [0.5, 5]) {
+      const [service] = sentencesOf({ faults, deadlineSeconds, ratePerSecond: 600 });
+      assert.match(service, /pausing for up to [67]\d\d ms/);
+      assert.doesNotMatch(service, /pausing for up to [\d.]+ s/);
+    }
+});
+
+test("an outage that mostly follows the heal is neither a pause in the fault nor unbroken service", () => {
+  const slow = { ...LAT, members: ["n3"], slowClients: ["n3"], delayMs: 50 };
+  const faults = [slow, withoutClients(["n2"], 8.8, 11)];
+  const [service] = sentencesOf({ faults, deadlineSeconds: 5, ratePerSecond: 600 });
+  assert.match(service, /^During lat, n3 .*; the others served linearizable reads, /);
+  assert.doesNotMatch(service, /pausing|kept serving/);
+});
+
+test("a failover that outlasts a short fault is reported in full", () => {
+  const kill = { name: "kill", members: ["n1"], down: ["n1"], from: 4, to: 4.6 };
+  const [service, pause] = sentencesOf({ faults: [kill], ratePerSecond: 600 });
+  assert.match(service, /the others served no linearizable reads(,| or) writes/);
+  assert.match(pause, /^Writes paused on all members for 1\.0\d s, starting 4\.0 s /);
+});
+
 test("the aftermath of another fault is named", () => {
   const reject = { name: "rep", members: ["n3"], from: 1, to: 2 };
   const backoff = { ...HANG, frozen: [], withoutClients: ["n3"], from: 2, to: 3.5 };
