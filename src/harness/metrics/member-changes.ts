@@ -4,7 +4,7 @@ import type { RunEvent } from "../model/events.ts";
 import { outsideKills } from "../model/outside-kills.ts";
 import type { NamedIntervalSummary } from "../model/samples.ts";
 import { type Interval, isHitIn, isWithin } from "./intervals.ts";
-import { REJOINING_NS } from "./splits.ts";
+import { affectedBy, REJOINING_NS } from "./splits.ts";
 
 type Changes = Pick<NamedIntervalSummary, "added" | "removed" | "crashed" | "killed" | "rejoining">;
 
@@ -33,6 +33,16 @@ export function memberChangesOf(
     events,
   );
   const kills = downtimesAfter(outsideKills(events), events);
+  const injections = Map.groupBy(
+    events.filter((event) => event.kind === "fault-injected"),
+    ({ fault }) => fault,
+  );
+  // A fault that repeats may hit other members each time.
+  const hasHit = (fault: string, member: string, { startNs }: Interval): boolean => {
+    const all = injections.get(fault) ?? [];
+    const latest = all[partitionPoint(all, ({ atNs }) => atNs <= startNs) - 1];
+    return latest !== undefined && affectedBy(latest).includes(member);
+  };
   const rejoiningIn = (interval: Interval): readonly (readonly [string, string])[] =>
     intervals
       .slice(
@@ -42,7 +52,10 @@ export function memberChangesOf(
       .flatMap((earlier) => {
         const healed = earlier.faults.filter((fault) => !interval.faults.includes(fault));
         const freed = members.filter((member) => isHitIn(earlier, member) && !isHitIn(interval, member));
-        return healed.length === 0 ? [] : freed.map((member) => [member, healed.join("+")] as const);
+        return freed.flatMap((member) => {
+          const after = healed.filter((fault) => hasHit(fault, member, earlier));
+          return after.length === 0 ? [] : [[member, after.join("+")] as const];
+        });
       });
   return (own) => {
     const namesOf = (all: typeof changes, earlierNs: number): readonly string[] =>

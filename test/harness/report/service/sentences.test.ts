@@ -249,6 +249,15 @@ test("the aftermath of another fault is named", () => {
   assert.match(service, /; n3 served[^;]* failed\), just after rep had hit n3; /);
 });
 
+test("only a fault that hit a member is said to have hit it", () => {
+  const earlier = [
+    { name: "a", members: ["n3"], from: 1, to: 2 },
+    { name: "b", members: ["n1"], from: 1, to: 2 },
+  ];
+  const faults = [...earlier, withoutClients(["n3"], 2, 3.5), { ...ISOLATED, from: 2.1 }];
+  assert.match(sentencesOf({ faults, deadlineSeconds: 0.5, ratePerSecond: 60 })[0], /, just after a had hit n3; /);
+});
+
 test("a staleness that grew further under the same fault says so", () => {
   const freeze = { name: "freeze", members: ["n3"], withoutClients: ["n3"], from: 3, to: 7 };
   const [service] = sentencesOf({ faults: [{ ...ISOLATED, to: 9 }, freeze] });
