@@ -1,9 +1,12 @@
 /** Finds the members that were not in the cluster, not yet back in it, or lost to it, for a part of an interval. */
 import { partitionPoint } from "../../base/partition-point.ts";
 import type { RunEvent } from "../model/events.ts";
+import { OPERATION_CLASSES } from "../model/operations.ts";
 import { outsideKills } from "../model/outside-kills.ts";
 import type { NamedIntervalSummary } from "../model/samples.ts";
-import { type Interval, isHitIn, isWithin } from "./intervals.ts";
+import { type Interval, isHitIn, isWithin, lengthOf } from "./intervals.ts";
+import type { Division } from "./periods.ts";
+import type { Place } from "./places.ts";
 import { affectedBy, REJOINING_NS } from "./splits.ts";
 
 type Changes = Pick<NamedIntervalSummary, "added" | "removed" | "crashed" | "killed" | "rejoining">;
@@ -19,8 +22,10 @@ interface Downtime {
 export function memberChangesOf(
   members: readonly string[],
   events: readonly RunEvent[],
-  intervals: readonly Interval[],
+  division: Division,
+  places: ReadonlyMap<string, Place>,
 ): (own: readonly Interval[]) => Changes {
+  const { intervals } = division;
   const changes = events.flatMap((event) =>
     event.kind === "member-added" || event.kind === "member-removed" ? event : [],
   );
@@ -57,6 +62,19 @@ export function memberChangesOf(
           return after.length === 0 ? [] : [[member, after.join("+")] as const];
         });
       });
+  const isWorstLater = (member: string, own: readonly Interval[]): boolean => {
+    const outages = OPERATION_CLASSES.flatMap((name) => places.get(member)?.outage(name, own, division) ?? []);
+    const [worst] = outages.sort((a, b) => lengthOf([b]) - lengthOf([a]));
+    if (worst === undefined) return false;
+    return !own.some(({ startNs }) => worst.startNs < startNs + REJOINING_NS && worst.endNs > startNs);
+  };
+  // A member's errors and pauses are stated for all of the intervals together, so their cause must hold for each.
+  const rejoiningInAll = (own: readonly Interval[]): NonNullable<Changes["rejoining"]> => {
+    const [first = [], ...later] = own.map((interval) => new Map(rejoiningIn(interval)));
+    return [...first].flatMap(([member, after]) =>
+      later.every((one) => one.get(member) === after) && !isWorstLater(member, own) ? { member, after } : [],
+    );
+  };
   return (own) => {
     const namesOf = (all: typeof changes, earlierNs: number): readonly string[] =>
       all.flatMap(({ member, atNs }) =>
@@ -65,7 +83,7 @@ export function memberChangesOf(
     // The gap before a new member's first success may reach into the next interval.
     const [added, removed] = [namesOf(additions, REJOINING_NS), namesOf(removals, 0)];
     const [crashed, killed] = [downAtEnd(crashes, own), downAtEnd(kills, own)];
-    const rejoining = [...new Map(own.flatMap(rejoiningIn))].map(([member, after]) => ({ member, after }));
+    const rejoining = rejoiningInAll(own);
     return {
       ...(added.length > 0 && { added }),
       ...(removed.length > 0 && { removed }),

@@ -237,7 +237,8 @@ class Summarizer {
     const changesIn = memberChangesOf(
       this.#tallies.settings.members ?? [],
       this.#facts.events,
-      this.#periods.intervals,
+      this.#periods,
+      this.#tallies.named.places,
     );
     return [...Map.groupBy(this.#periods.intervals, ({ name }) => name)].map(([name, spans]) => {
       const [{ phase, faults, isRelist, startNs }] = spans as [Interval];

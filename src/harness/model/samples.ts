@@ -301,7 +301,10 @@ export interface NamedIntervalSummary extends IntervalSummary {
   /** The members that were down at its end, after a crash or a kill from outside the plan. Absent like `added`. */
   readonly crashed?: readonly string[];
   readonly killed?: readonly string[];
-  /** The members that other faults had hit until just before. `after` joins the names of those by "+". */
+  /**
+   * The members that other faults had hit until just before each occurrence, unless their longest outage came later.
+   * `after` joins the names of those faults by "+".
+   */
   readonly rejoining?: readonly { readonly member: string; readonly after: string }[];
 }
 

@@ -258,6 +258,20 @@ test("only a fault that hit a member is said to have hit it", () => {
   assert.match(sentencesOf({ faults, deadlineSeconds: 0.5, ratePerSecond: 60 })[0], /, just after a had hit n3; /);
 });
 
+test("trouble that came long after another fault is not its aftermath", () => {
+  const earlier = { name: "rep", members: ["n3"], from: 0.5, to: 1 };
+  const repeated = [
+    { ...ISOLATED, from: 1.1, to: 3 },
+    { ...ISOLATED, from: 6, to: 10 },
+  ];
+  for (const cuts of [repeated, [{ ...ISOLATED, from: 1.1, to: 10 }]]) {
+    const faults = [earlier, ...cuts, withoutClients(["n3"], 7, 9)];
+    const [service] = sentencesOf({ faults, deadlineSeconds: 0.5, ratePerSecond: 60 });
+    assert.match(service, /; n3 served[^;]*pausing for up to 2\.\d\d s/);
+    assert.doesNotMatch(service, /just after/);
+  }
+});
+
 test("a staleness that grew further under the same fault says so", () => {
   const freeze = { name: "freeze", members: ["n3"], withoutClients: ["n3"], from: 3, to: 7 };
   const [service] = sentencesOf({ faults: [{ ...ISOLATED, to: 9 }, freeze] });
