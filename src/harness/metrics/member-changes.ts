@@ -1,6 +1,6 @@
 /** Finds the members that were not in the cluster, not yet back in it, or lost to it, for a part of an interval. */
 import { partitionPoint } from "../../base/partition-point.ts";
-import type { RunEvent } from "../model/events.ts";
+import type { MembershipChange, RunEvent } from "../model/events.ts";
 import { OPERATION_CLASSES } from "../model/operations.ts";
 import { outsideKills } from "../model/outside-kills.ts";
 import type { NamedIntervalSummary } from "../model/samples.ts";
@@ -10,6 +10,8 @@ import type { Place } from "./places.ts";
 import { affectedBy, REJOINING_NS } from "./splits.ts";
 
 type Changes = Pick<NamedIntervalSummary, "added" | "removed" | "crashed" | "killed" | "rejoining">;
+
+type Change = MembershipChange & { readonly atNs: number };
 
 /** From a member's exit to its next start. `endNs` is infinite if there was none. */
 interface Downtime {
@@ -75,13 +77,20 @@ export function memberChangesOf(
       later.every((one) => one.get(member) === after) && !isWorstLater(member, own) ? { member, after } : [],
     );
   };
+  // The gap before a new member's first success may reach into the next interval.
+  const isStillJoining = ({ member, atNs }: Change, { startNs }: Interval): boolean => {
+    if (!isWithin(atNs, { startNs: startNs - REJOINING_NS, endNs: startNs })) return false;
+    const since = intervals.filter(({ endNs }) => endNs > atNs && endNs <= startNs);
+    return (places.get(member)?.sum(since).requests.completed ?? 0) === 0;
+  };
   return (own) => {
-    const namesOf = (all: typeof changes, earlierNs: number): readonly string[] =>
-      all.flatMap(({ member, atNs }) =>
-        own.some(({ startNs, endNs }) => isWithin(atNs, { startNs: startNs - earlierNs, endNs })) ? member : [],
-      );
-    // The gap before a new member's first success may reach into the next interval.
-    const [added, removed] = [namesOf(additions, REJOINING_NS), namesOf(removals, 0)];
+    const namesOf = (
+      all: readonly Change[],
+      counts: (change: Change, interval: Interval) => boolean,
+    ): readonly string[] =>
+      all.flatMap((change) => (own.some((interval) => counts(change, interval)) ? change.member : []));
+    const added = namesOf(additions, (change, one) => isWithin(change.atNs, one) || isStillJoining(change, one));
+    const removed = namesOf(removals, ({ atNs }, one) => isWithin(atNs, one));
     const [crashed, killed] = [downAtEnd(crashes, own), downAtEnd(kills, own)];
     const rejoining = rejoiningInAll(own);
     return {

@@ -176,6 +176,19 @@ test("a member that joins or leaves is named so, and no pause is counted from th
     assert.doesNotMatch(sentencesOf({ faults, ratePerSecond: 300 })[0], /n3(?! \(removed\))|\(removed\) kept/);
 });
 
+test("a member that joined just before a fault is called added only if it had yet to serve", () => {
+  const freeze = { ...HANG, members: ["n4"], frozen: ["n4"] };
+  const sentenceWith = (from: number, to: number): string => {
+    const joins = { name: "grow", members: ALL, joins: true, from: 1, to: 1.4 } as const;
+    const cut = { ...ISOLATED, cuts: cutBetween("n2", "n1", "n3", "n4"), from: 1.5, to: 9 };
+    return sentencesOf({ faults: [joins, cut, { ...freeze, from, to }], ratePerSecond: 60 })[0];
+  };
+  const present = sentenceWith(5, 8);
+  assert.match(present, /n4[^;]* served[^;]*pausing for up to 3\.\d\d s/);
+  assert.doesNotMatch(present, /added/);
+  assert.match(sentenceWith(1, 3), /n4 \(added\) served (?![^;]*pausing)/);
+});
+
 test("a member that went down unplanned paused only if it returned in time", () => {
   const idle = { name: "idle", members: ["n3"], from: 2, to: 8 };
   const sentenceAfter = (exit: TimedEffect["exit"], from: number, to: number, members = 3): string => {
