@@ -51,11 +51,12 @@ export function requestOutagesOf(all: readonly LongestGaps[]): RequestOutages {
   const longestNs: Partial<Record<OutageSubject, number>> = {};
   const idleGapsNs: Partial<Record<OutageSubject, number>> = {};
   for (const { subject, outageNs } of all) longestNs[subject] = Math.max(longestNs[subject] ?? 0, outageNs);
-  for (const { subject, idleNs } of all)
-    if (idleNs > (idleGapsNs[subject] ?? (longestNs[subject] as number))) idleGapsNs[subject] = idleNs;
+  // An idle gap of one class may hold an outage of all writes, so it matters once it exceeds the part within a fault.
+  for (const { subject, idleNs, withinNs = longestNs[subject] as number } of all)
+    if (idleNs > (idleGapsNs[subject] ?? withinNs)) idleGapsNs[subject] = idleNs;
   const { requests: outageNs, ...outagesNs } = longestNs;
   const within = all.flatMap(({ subject, outageNs, withinNs = outageNs }) =>
-    subject !== "requests" && withinNs < outageNs ? [[subject, withinNs] as const] : [],
+    withinNs < outageNs ? [[subject, withinNs] as const] : [],
   );
   const subjectsThat = (flag: "isUntilHeal" | "isUnended"): readonly OutageSubject[] => [
     ...new Set(all.flatMap((one) => (one[flag] ? one.subject : []))),
@@ -170,7 +171,8 @@ export class Acknowledgements {
       if (longest === null) return [];
       const { outage, idleNs, isUnended } = longest;
       const outageNs = outage === null ? 0 : lengthOf([outage]);
-      const within = hasFaults && outageNs > 0 && { withinNs: this.#longestWithinNs(subject, intervals, phases, cuts) };
+      const isClipped = hasFaults && outageNs > 0 && subject !== "requests";
+      const within = isClipped && { withinNs: this.#longestWithinNs(subject, intervals, phases, cuts) };
       const isUntilHeal = outageNs > 0 && untilHeal.includes(subject);
       return { subject, outageNs, idleNs, ...within, isUntilHeal, isUnended };
     });

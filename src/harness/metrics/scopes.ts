@@ -166,10 +166,13 @@ function requestsIn(measurements: Partial<RequestMeasurements>): SubjectData {
 
 function doubtsOf(
   subject: OutageSubject,
-  { idleGapsNs, outagesUntilHeal = [], unendedOutages = [] }: Partial<RequestMeasurements>,
+  { outagesNs, idleGapsNs, outagesUntilHeal = [], unendedOutages = [] }: Partial<RequestMeasurements>,
 ): Omit<ScopeOutage, "ns" | "requests"> {
+  const idleNs = idleGapsNs?.[subject];
+  // A metric has the whole outage, so an idle gap that exceeds only its part within a fault casts no doubt on it.
+  const isShorter = subject !== "requests" && (idleNs ?? 0) <= (outagesNs?.[subject] ?? 0);
   return {
-    idleNs: idleGapsNs?.[subject],
+    idleNs: isShorter ? undefined : idleNs,
     isUntilHeal: outagesUntilHeal.includes(subject),
     isUnended: unendedOutages.includes(subject),
   };

@@ -160,7 +160,7 @@ export interface RequestOutages {
   readonly outagesNs: Readonly<Partial<Record<OperationClass, number>>>;
   /** The longest outage of all classes together. Absent for closed loops, and in runs of earlier versions. */
   readonly outageNs?: number;
-  /** The longest idle gap of each subject for which that is longer than its outage. Absent if there is none. */
+  /** The longest idle gap of each subject, if longer than its outage, or than its part within the faults. */
   readonly idleGapsNs?: Readonly<Partial<Record<OutageSubject, number>>>;
   /**
    * For intervals with faults, the longest part of an outage that lay within them, per class for which that is shorter

@@ -240,6 +240,12 @@ test("a member's pause counts only as far as it lay within the fault", () => {
     }
 });
 
+test("a pause of all writes is not understated if it lay in an idle gap of the most frequent kind", () => {
+  const faults = [{ ...CUT_LINK, flaps: 1.5 }];
+  // On n2, no write succeeds from 4.73 s to 6.50 s, and only a delete waits meanwhile.
+  assert.match(sentencesOf({ faults, ratePerSecond: 40, seed: 10001 })[0], /, pausing for up to 1\.8\d s; /);
+});
+
 test("an outage that mostly follows the heal is neither a pause in the fault nor unbroken service", () => {
   const slow = { ...LAT, members: ["n3"], slowClients: ["n3"], delayMs: 50 };
   const faults = [slow, withoutClients(["n2"], 8.8, 11)];
