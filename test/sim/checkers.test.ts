@@ -129,6 +129,27 @@ test("a leader may lag a turn behind a later term that it has heard of, but may 
   }
 });
 
+test("a response keeps a leader in office only if an earlier turn has stepped it", () => {
+  for (const [isEarlier, kind] of [
+    [false, undefined],
+    [true, "disruption"],
+  ] as const) {
+    const { world, safety } = new TwoVoters();
+    const checker = new LeadershipChecker(world, safety, 2);
+    const machine = { number: N1, name: "n1", runningUs: 0, tap: { isReceiving: true } };
+    const status = { identity: { member: memberId(N1) }, role: "leader", term: TERM, leader: memberId(N1) };
+    const [n1, n2] = [memberId(N1), memberId(N2)];
+    checker.started(machine);
+    checker.observed(machine, { configuration: BOTH }, status);
+    machine.runningUs = 1_500_000;
+    checker.arrived(machine, { kind: "heartbeat-response", from: n2, to: n1, term: TERM, readRound: 0 });
+    checker.sent(machine, { kind: "heartbeat", from: n1, to: n2, term: TERM, commit: 0, readRound: 0 });
+    if (isEarlier) checker.observed(machine, { configuration: BOTH }, status);
+    checker.observed(machine, { configuration: BOTH }, { ...status, role: "follower", leader: NO_MEMBER });
+    assert.equal(world.failure?.kind, kind);
+  }
+});
+
 test("the time in which a voter must campaign begins once it has loaded its store", () => {
   const { world, safety } = new TwoVoters();
   const checker = new LeadershipChecker(world, safety, 2);

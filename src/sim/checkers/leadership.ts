@@ -29,7 +29,7 @@ class Contact {
   /** An append or a heartbeat, and a response to one. */
   ledUs = NEVER;
   respondedUs = NEVER;
-  /** The same two, as of a turn that has certainly stepped them. */
+  /** The same two, as of an earlier turn that has certainly stepped them. */
   steppedLedUs = NEVER;
   steppedRespondedUs = NEVER;
   /** A request for a vote, of any term. */
@@ -51,6 +51,8 @@ class Timers {
   readonly permitted = new Set<string>();
   readonly refusable = new Set<string>();
   granted: Message[] = [];
+  /** The contacts whose messages the current turn has stepped. A tick may have preceded them within that turn. */
+  readonly justStepped = new Set<Contact>();
 
   constructor(machines: number) {
     this.contacts = Array.from({ length: machines }, () => new Contact());
@@ -113,9 +115,7 @@ export class LeadershipChecker implements MemberObserver {
     if (message.kind === "pre-vote-response" && message.granted) timers.granted.push(message);
     // These two are never held back, so they are sent by a turn that has stepped everything that had arrived.
     if (message.kind !== "heartbeat-response" && (message.kind !== "heartbeat" || message.readRound > 0)) return;
-    const contact = timers.contacts[machineOf(message.to)] as Contact;
-    contact.steppedLedUs = contact.ledUs;
-    contact.steppedRespondedUs = contact.respondedUs;
+    timers.justStepped.add(timers.contacts[machineOf(message.to)] as Contact);
   }
 
   written({ number }: Observed, { hardState }: Batch): void {
@@ -129,6 +129,11 @@ export class LeadershipChecker implements MemberObserver {
     const before = timers.status;
     const isChanged = before?.role !== status.role || before.term !== status.term || before.leader !== status.leader;
     if (isChanged && before?.term === status.term) this.#expectCause(machine, timers, before, status, configuration);
+    for (const contact of timers.justStepped) {
+      contact.steppedLedUs = contact.ledUs;
+      contact.steppedRespondedUs = contact.respondedUs;
+    }
+    timers.justStepped.clear();
     if (isChanged || configuration !== timers.configuration) {
       timers.changedUs = machine.runningUs;
       timers.removedUs = null;

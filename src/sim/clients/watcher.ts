@@ -98,8 +98,10 @@ export class Watcher {
     return this.#machine;
   }
 
-  /** Describes a committed change that one of its watches has not received; null if there is none. */
+  /** Describes a confirmation or a committed change that one of its watches has not received; null if there is none. */
   get lack(): string | null {
+    // The history shows that a watcher has moved to a future revision only once that watch is open.
+    if (!this.#isOpen) return `${this.#name()} has no open watch`;
     return this.#checker.lack ?? this.#connection?.sides.lack ?? null;
   }
 
