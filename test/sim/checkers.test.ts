@@ -9,6 +9,7 @@ import { LeaseGuarantees } from "../../src/sim/checkers/lease-guarantees.ts";
 import { RaftMessages } from "../../src/sim/checkers/raft-messages.ts";
 import { RaftSafety } from "../../src/sim/checkers/raft-safety.ts";
 import { ReferenceModel } from "../../src/sim/checkers/reference-model.ts";
+import { Watcher } from "../../src/sim/clients/watcher.ts";
 import { scenarioOf } from "../../src/sim/scenario.ts";
 import { memberId, World } from "../../src/sim/world/world.ts";
 
@@ -189,4 +190,11 @@ test("the target of TimeoutNow may lack the leader's last entry only if it has m
     new RaftMessages(world, safety, 2).sent(null, message);
     assert.equal(world.failure?.kind, kind);
   }
+});
+
+test("a watcher that lacks no event keeps a run from ending until its watch is open", () => {
+  // It may have moved to a future revision, and the history would still expect the events that it has skipped.
+  const { world, model } = new TwoVoters();
+  const machine = { name: "n1" };
+  assert.equal(new Watcher(0, machine, () => machine, world, model).lack, "watcher 0 on n1 has no open watch");
 });

@@ -214,10 +214,3 @@ test("a deposed leader that resumes behind a partition serves stale reads only i
   const { failure } = await simulate({ ...quiet(faults), load }, mutant);
   assert.equal(failure?.kind, "stale read");
 });
-
-test("a run does not end before a watcher that has moved to a future revision has reopened its watch", async () => {
-  // The simulator's own bug: the history still expected the events that the watcher had skipped.
-  const mix = { compact: 0, read: 1, txn: 0, hash: 0 };
-  const history = { everyMs: 1_000, mix, rewindProbability: 1, watchMs: 20, retention: null };
-  for (let seed = 1; seed <= 10; seed++) await survives([], { seed, history, healMs: 3_000, endMs: 3_000 });
-});
