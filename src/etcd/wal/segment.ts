@@ -21,6 +21,7 @@ import {
   type ReadBatch,
   readBatch,
   readHead,
+  SECTOR_BYTES,
   sealBetween,
 } from "./record.ts";
 import { whyNotTorn } from "./tail.ts";
@@ -283,11 +284,21 @@ export async function repair(disk: Disk, directory: string, position: Position, 
     await disk.remove(`${directory}/${UNFINISHED_SEGMENT}`);
   const file = await disk.open(position.file, { create: false, synced: true });
   if (end.kind === "torn") await file.truncate(end.offset);
-  if (end.kind === "unsealed") await file.write(sealBetween(end.offset, position.offset), end.offset);
   // Sync even an intact log: a killed process may have written a batch without syncing it.
   await file.sync();
+  if (end.kind === "unsealed") await writeSeal(file, end.offset, position.offset);
   await disk.syncDirectory(directory);
   return file;
+}
+
+/**
+ * Writes one sector at a time, to a file whose writes are durable. If a power cut kept only the later sector, the
+ * earlier one would end in zeros, which looks like corruption.
+ */
+async function writeSeal(file: DiskFile, from: number, to: number): Promise<void> {
+  const middle = Math.min(to, from - (from % SECTOR_BYTES) + SECTOR_BYTES);
+  await file.write(sealBetween(from, middle), from);
+  if (middle < to) await writeSeal(file, middle, to);
 }
 
 async function exists(disk: Disk, directory: string): Promise<boolean> {

@@ -94,6 +94,27 @@ for (const rest of ["the file's end", "zeros"] as const) {
   });
 }
 
+test("a power cut while a restart completes a seal that spans two sectors keeps its batch", async () => {
+  const recordsEnd = 500;
+  const value = "v".repeat(recordsEnd - HEAD_BYTES - BATCH_START_BYTES - ENTRY_FIXED_BYTES);
+  const { disk, logs, wal } = await written([drafted(value)]);
+  await wal.close();
+  const [name = ""] = disk.names();
+  assert.equal(disk.contents(name).length, 516);
+  // A full disk has cut the write short within the seal.
+  const cut = disk.contents(name).slice(0, recordsEnd + 5);
+  for (let stop = 0, isOpen = false; !isOpen; stop++) {
+    const repairing = new MemoryDisk();
+    repairing.put(name, cut);
+    isOpen = await openUntil(repairing, stop);
+    for (let subset = 0; subset < 2 ** 2; subset++) {
+      let sector = 0;
+      const crashed = repairing.crash(() => ((subset >> sector++) & 1) === 1);
+      assert.deepEqual(logOf(await open(crashed)), logs.at(-1), `call ${stop}, sectors ${subset}`);
+    }
+  }
+});
+
 test("a power cut during a write keeps every acknowledged batch, and all or nothing of the last batch", async () => {
   await fc.assert(
     fc.property(drafts(8), draft, fc.nat(600), preallocation, keeping, async (all, last, size, zeros, keeps) => {
