@@ -75,6 +75,8 @@ class MemoryBackend implements Backend {
   #flushing: Flush | null = null;
   #next: Flush | null = null;
   #isClosed = false;
+  /** Why a flush has failed. Its changes are not in the file, so no later commit may be. */
+  #failure: { readonly error: unknown } | null = null;
 
   constructor(disk: Disk, files: Files, state: State, opened: Opened) {
     this.#disk = disk;
@@ -166,13 +168,12 @@ class MemoryBackend implements Backend {
       this.#flushing = flush;
       this.#next = null;
       try {
+        if (this.#failure !== null) throw this.#failure.error;
         await this.#flushOnce();
         flush.resolve();
       } catch (error) {
-        // The state of the disk is unknown, so fail the queued flush too.
+        this.#failure = { error };
         flush.reject(error);
-        (this.#next as Flush | null)?.reject(error);
-        this.#next = null;
       }
       this.#flushing = null;
     }

@@ -248,6 +248,19 @@ test("memory: a power loss at any step leaves one whole commit, no older than th
   assert.ok(replaced > 10 && torn > 10, `replaced ${replaced} times, torn ${torn} times`);
 });
 
+test("the in-memory backend writes no commit after one that has failed", async () => {
+  const disk = new MemoryDisk();
+  const backend = await openMemoryBackend(disk, "db");
+  await backend.commit([], baseOf(1)).durable;
+  disk.before = () => {
+    throw new Error("EIO");
+  };
+  await assert.rejects(backend.commit([], baseOf(2)).durable, /EIO/);
+  disk.before = () => {};
+  await assert.rejects(backend.commit([], baseOf(3)).durable, /EIO/);
+  assert.deepEqual((await openMemoryBackend(disk, "db")).base, baseOf(1));
+});
+
 test("a commit starts on its time, operation or byte limit, runs alone, and contains whole entries", async () => {
   const commits: { readonly changes: readonly Change[]; readonly base: LogBase; readonly end: () => void }[] = [];
   let committed: LogBase | null = null;
