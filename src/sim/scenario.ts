@@ -57,6 +57,7 @@ const LOG_COMPACTIONS_MAX = 8;
 /** A log compaction may start this long before the fault that it is meant to overlap. */
 const LEAD_MS = 100;
 const SPARES_MAX = 3;
+const TINY_UNCOMMITTED_BYTES = 300;
 /** Maximum clock drift. A clock that drifts more counts as broken. */
 const DRIFT_MAX = 0.1;
 
@@ -95,7 +96,7 @@ export function scenarioOf(seed: number): Scenario {
     limits: {
       appendBytes: rng.pick([1, 200, 4 * 1024, 512 * 1024]),
       windowAppends: rng.pick([1, 4, 64]),
-      ...(rng.float() < 0.25 && { uncommittedBytes: rng.pick([300, 4_000]) }),
+      ...(rng.float() < 0.25 && { uncommittedBytes: rng.pick([TINY_UNCOMMITTED_BYTES, 4_000]) }),
     },
     logCompaction: {
       snapshotCount: rng.pick([3, 20, 100, 100_000]),
@@ -127,7 +128,17 @@ export function scenarioOf(seed: number): Scenario {
   const all = transport
     ? withTransportStories(faults, namedPrng(seed, "transport stories"), scenario, transport)
     : faults;
-  return { ...scenario, transport, faults: withLogCompactions(all, namedPrng(seed, "log cuts"), machines) };
+  const planned = withLogCompactions(all, namedPrng(seed, "log cuts"), machines);
+  return { ...scenario, leases: withRoomForRevocations(scenario), transport, faults: planned };
+}
+
+/**
+ * One checkpoint of many leases can fill the tiny limit on uncommitted entries. If one came every second, it would
+ * displace every retry of a revocation. With the production values, neither can happen.
+ */
+function withRoomForRevocations({ leases, limits }: Pick<Scenario, "leases" | "limits">): LeasePlan | null {
+  if (leases === null || limits.uncommittedBytes !== TINY_UNCOMMITTED_BYTES) return leases;
+  return { ...leases, checkpointSeconds: Math.max(leases.checkpointSeconds, 2) };
 }
 
 /** A pause of the leader that outlasts the short leases' TTL, the classic hazard for lease expiry. */
