@@ -5,7 +5,7 @@ import { explainsNothing } from "../model/consequence.ts";
 import type { RunEvent } from "../model/events.ts";
 import { CAMPAIGN_ELECTIONS } from "../model/failover.ts";
 import type { OperationClass } from "../model/operations.ts";
-import type { OutageSubject } from "../model/samples.ts";
+import type { OutageSubject } from "../model/request-outages.ts";
 import { HEALING_NS } from "../model/sides.ts";
 import type { Span } from "./intervals.ts";
 import type { Obstacles } from "./obstacles.ts";

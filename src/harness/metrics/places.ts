@@ -4,13 +4,8 @@ import { getOrAdd } from "../../base/get-or-add.ts";
 import { sum } from "../../base/sum.ts";
 import type { OperationClass } from "../model/operations.ts";
 import { memberCount, memberNames, type Plan } from "../model/plan.ts";
-import {
-  hasMeasuredRequests,
-  type MemberSide,
-  type OutageSubject,
-  type PlaceSummary,
-  type SideSummary,
-} from "../model/samples.ts";
+import type { OutageSubject } from "../model/request-outages.ts";
+import { hasMeasuredRequests, type MemberSide, type PlaceSummary, type SideSummary } from "../model/samples.ts";
 import { SIDES, type Side } from "../model/sides.ts";
 import { siteOf } from "../model/topology.ts";
 import { IntervalTallies } from "./interval-tallies.ts";

@@ -3,10 +3,10 @@ import { sum } from "../../base/sum.ts";
 import type { AppIntervalSummary } from "../model/app-samples.ts";
 import { HEALTHY, type MetricName, OPEN_LOOP, WHOLE_RUN } from "../model/metric.ts";
 import { OPERATION_CLASSES, SERIALIZABLE_CLASSES } from "../model/operations.ts";
+import type { OutageSubject } from "../model/request-outages.ts";
 import {
   type IntervalSummary,
   type LatencySummary,
-  type OutageSubject,
   type RequestMeasurements,
   type RequestSummary,
   type Samples,

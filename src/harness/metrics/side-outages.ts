@@ -1,7 +1,7 @@
 /** Finds the outages of the two sides of a run's faults. */
 import { getOrAdd } from "../../base/get-or-add.ts";
 import type { Phase } from "../model/plan.ts";
-import type { RequestOutages } from "../model/samples.ts";
+import type { RequestOutages } from "../model/request-outages.ts";
 import { type Side, sideOf } from "../model/sides.ts";
 import { GapCuts } from "./gap-cuts.ts";
 import { type Interval, isHitIn } from "./intervals.ts";

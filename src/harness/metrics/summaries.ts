@@ -7,13 +7,13 @@ import { longestFailoverNs } from "../model/failover.ts";
 import { STANDARD_PERCENTILES } from "../model/metric.ts";
 import { OPERATION_CLASSES } from "../model/operations.ts";
 import type { Phase } from "../model/plan.ts";
+import type { OutageSubject } from "../model/request-outages.ts";
 import type {
   CapacitySummary,
   Distribution,
   IntervalSummary,
   NamedIntervalSummary,
   Outage,
-  OutageSubject,
   Overview,
   Samples,
   Timeline,

@@ -9,6 +9,7 @@ import type { Growth } from "./growth.ts";
 import type { OperationClass } from "./operations.ts";
 import type { NetworkPath } from "./proxies.ts";
 import type { Qualifier } from "./qualifiers.ts";
+import type { RequestOutages } from "./request-outages.ts";
 import type { RestoreCost } from "./restore.ts";
 import type { Side } from "./sides.ts";
 import { WORKLOAD_SUBJECTS, type WorkloadSubject } from "./timings.ts";
@@ -145,32 +146,6 @@ export function workloadSummaries(entries: readonly WorkloadEntry[]): WorkloadSu
 /** Whether the operation mix or a workload sent anything that was measured. */
 export function hasMeasuredRequests(summary: WorkloadSummaries & Pick<IntervalSummary, "classes">): boolean {
   return summary.classes.length > 0 || workloadEntries(summary).length > 0;
-}
-
-/** An operation class, or all of them together. */
-export type OutageSubject = OperationClass | "requests";
-
-/**
- * The longest gaps between successes that overlap an interval. Open loops only. A gap is idle, and no outage, if no
- * request failed, was dropped or waited long in it. Up to 0.9.0, every gap counted as an outage. Up to 0.10.0, an
- * interval that ends at a fault also has the outage that the fault caused.
- */
-export interface RequestOutages {
-  /** Per class that was sent, the longest outage, or 0. */
-  readonly outagesNs: Readonly<Partial<Record<OperationClass, number>>>;
-  /** The longest outage of all classes together. Absent for closed loops, and in runs of earlier versions. */
-  readonly outageNs?: number;
-  /** The longest idle gap of each subject, if longer than its outage, or than its part within the faults. */
-  readonly idleGapsNs?: Readonly<Partial<Record<OutageSubject, number>>>;
-  /**
-   * For intervals with faults, the longest part of an outage that lay within them, per class for which that is shorter
-   * than its outage. Absent if there is none, for a side, and up to 0.10.0.
-   */
-  readonly outagesWithinNs?: Readonly<Partial<Record<OperationClass, number>>>;
-  /** The outages that lasted until the heal, which makes them lower bounds. Up to 0.9.0, only sides had this. */
-  readonly outagesUntilHeal?: readonly OutageSubject[];
-  /** The outages that lasted until the end of the load, which makes them lower bounds. Absent up to 0.9.0. */
-  readonly unendedOutages?: readonly OutageSubject[];
 }
 
 /** The measurements of one interval, or of all intervals together. */
@@ -430,8 +405,8 @@ export interface Overview extends IntervalSummary {
   /** The longest outage of all writes, whether or not there were faults. Null if there was none. */
   readonly writeOutage: Outage | null;
   /**
-   * The longest of those times that overlaps each fault. `metNs` is when the fault began if writes had already failed or
-   * waited long by then, and otherwise `startNs`. It is absent up to 0.10.0.
+   * The longest of those times that overlaps each fault. `metNs` is when the fault began if writes had already failed
+   * or waited long by then, and otherwise `startNs`. It is absent up to 0.10.0.
    */
   readonly faultOutages: readonly (Outage & { readonly fault: string; readonly metNs?: number })[];
   /** The same intervals by condition. Absent without faults, and in runs of earlier versions. */

@@ -277,7 +277,7 @@ test("only a fault that hit a member is said to have hit it", () => {
   assert.match(sentencesOf({ faults, deadlineSeconds: 0.5, ratePerSecond: 60 })[0], /, just after a had hit n3; /);
 });
 
-test("trouble that came long after another fault is not its aftermath", () => {
+test("errors that came long after another fault are not its aftermath", () => {
   const earlier = { name: "rep", members: ["n3"], from: 0.5, to: 1 };
   const repeated = [
     { ...ISOLATED, from: 1.1, to: 3 },
