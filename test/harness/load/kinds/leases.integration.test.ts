@@ -356,7 +356,9 @@ test("with keys, a lease inherits the key of its predecessor, and all are revoke
     assert.deepEqual(of("revoke").sort(), of("grant").sort());
     assert.equal(requests.length - puts.length, of("revoke").length);
     assert.deepEqual(new Set(requests.map(({ key }) => key)), new Set(["run/.lease/0", "run/.lease/1"]));
-    assert.equal(recorder.timings.filter(({ subject }) => subject === "revoke").length, of("revoke").length - 2);
+    // Only replacements are timed, and they query a lease twice. One that is under way at the end grants no successor.
+    const replaced = of("revoke").filter((lease) => of("time-to-live").filter((one) => one === lease).length === 2);
+    assert.equal(recorder.timings.filter(({ subject }) => subject === "revoke").length, replaced.length);
   });
 });
 
