@@ -241,9 +241,9 @@ function sealedEnd(recordsEnd: number): number {
   return inSector + BATCH_START_BYTES > SECTOR_BYTES ? end - inSector + SECTOR_BYTES + SEAL_MIN_BYTES : end;
 }
 
-/** Returns the seal bytes between the end of a batch's records and the end of the batch. */
-export function sealBetween(recordsEnd: number, end: number): Uint8Array {
-  return new Uint8Array(end - recordsEnd).fill(SEAL);
+/** Returns the bytes of a seal between two file offsets. */
+export function sealBetween(from: number, to: number): Uint8Array {
+  return new Uint8Array(to - from).fill(SEAL);
 }
 
 /**
