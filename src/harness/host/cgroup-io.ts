@@ -22,6 +22,8 @@ const CGROUP_V1 = "/sys/fs/cgroup/blkio";
 const CGROUP_V2 = "/sys/fs/cgroup";
 /** The lowest limit that every kernel accepts. Under cgroup v2, Linux 5.10 to 6.12 refuses 1 as invalid. */
 export const PORTABLE_LIMIT_MIN = 2;
+const EXIT_POLL_MS = 5;
+const EXIT_TIMEOUT_MS = 5000;
 /** The pids of the owner and the member, then the owner's scope and start, which releases up to 4da1c54c left out. */
 const GROUP_NAME = /^faultline-(\d+)-\d+(?:-([0-9a-f]+)-(.+))?$/;
 
@@ -170,10 +172,22 @@ export function sweepThrottles(): readonly string[] {
   return [...lines, ...leftAlone("the cgroup", doubtful)];
 }
 
-/** Removes a cgroup, after moving any remaining processes to the root group. */
+/**
+ * Removes a cgroup, after moving any remaining processes to the root group. Linux does not move a thread that is
+ * exiting, so the group stays busy while a killed process frees its memory, even if it already shows as a zombie. Only
+ * then does this function block.
+ */
 function removeGroup(root: string, group: string): void {
-  for (const pid of readFileSync(join(group, "cgroup.procs"), "utf8").split("\n").filter(Boolean)) moveInto(root, pid);
-  rmdirSync(group);
+  for (let waitedMs = 0; ; waitedMs += EXIT_POLL_MS) {
+    for (const pid of readFileSync(join(group, "cgroup.procs"), "utf8").match(/\d+/g) ?? []) moveInto(root, pid);
+    try {
+      rmdirSync(group);
+      return;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "EBUSY" || waitedMs >= EXIT_TIMEOUT_MS) throw error;
+    }
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, EXIT_POLL_MS);
+  }
 }
 
 function moveInto(group: string, pid: string): void {

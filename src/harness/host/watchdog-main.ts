@@ -37,9 +37,8 @@ for (const cleanup of cleanups) {
       );
   }
 }
-// A cgroup cannot be removed while a process in it is still exiting.
-const dying = [harness, ...cleanups.filter((cleanup) => "pid" in cleanup)];
-await pollUntil(() => !dying.some(isRunning), { clock: nodeClock, intervalMs: 10, timeoutMs: EXIT_TIMEOUT_MS });
+// The harness has closed its pipe, but the sweep spares its cgroups until it has exited.
+await pollUntil(() => !isRunning(harness), { clock: nodeClock, intervalMs: 10, timeoutMs: EXIT_TIMEOUT_MS });
 sweepThrottles();
 await Promise.all(removals);
 await exitAfterOutput();

@@ -154,7 +154,7 @@ test("a job in another PID namespace with the same host name leaves a live run a
 });
 
 /** Runs a harness that starts one member and then executes `end`. Resolves with the processes left in its registry. */
-async function endedHarness(runDir: string, end: string): Promise<readonly ProcessIdentity[]> {
+async function endedHarness(runDir: string, end: string, command = IDLE): Promise<readonly ProcessIdentity[]> {
   const harness = spawn(
     process.execPath,
     [
@@ -163,7 +163,7 @@ async function endedHarness(runDir: string, end: string): Promise<readonly Proce
       `import { ProcessRegistry } from ${hostModule("pid-registry")};
        import { ManagedProcess } from ${hostModule("managed-process")};
        const registry = new ProcessRegistry(${JSON.stringify(runDir)}, { keepData: false });
-       const member = ManagedProcess.start({ name: "n1", command: ${JSON.stringify(IDLE)}, logFile: ${JSON.stringify(join(runDir, "n1.log"))}, registry });
+       const member = ManagedProcess.start({ name: "n1", command: ${JSON.stringify(command)}, logFile: ${JSON.stringify(join(runDir, "n1.log"))}, registry });
        ${end}`,
     ],
     { detached: true, stdio: ["ignore", "inherit", "ignore"] },
@@ -203,7 +203,13 @@ test("the watchdog ends a running command, and spares cancelled orders and reuse
   assert.ok(isRunning(spared));
 });
 
-test("the watchdog removes the cgroup of a throttled member", {
+/** A script that starts a server. Once both are killed, the server takes longer to exit, because it frees 256 MB. */
+const SLOW_TO_EXIT = [
+  ...["sh", "-c", '"$@"; exit', "script", process.execPath, "-e"],
+  "globalThis.memory = Buffer.alloc(2 ** 28, 1); setTimeout(() => {}, 60_000); console.log('up')",
+];
+
+test("the watchdog removes the cgroup of a throttled member that is slow to exit", {
   timeout,
   skip: whyNoThrottle() ?? false,
 }, async (t) => {
@@ -212,9 +218,13 @@ test("the watchdog removes the cgroup of a throttled member", {
     runDir,
     `import { readFileSync, writeFileSync } from "node:fs";
      import { throttleProcess } from ${hostModule("cgroup-io")};
+     import { setTimeout as delay } from "node:timers/promises";
+     const log = ${JSON.stringify(join(runDir, "n1.log"))};
+     while (!readFileSync(log, "utf8").includes("up")) await delay(5);
      throttleProcess(member.pid, ${JSON.stringify(runDir)}, 100);
      writeFileSync(${JSON.stringify(join(runDir, "cgroup"))}, readFileSync("/proc/" + member.pid + "/cgroup"));
      ${KILL_OWN_GROUP}`,
+    SLOW_TO_EXIT,
   );
   const group = /faultline-.*/.exec(readFileSync(join(runDir, "cgroup"), "utf8"))?.[0];
   assert.ok(group !== undefined);
