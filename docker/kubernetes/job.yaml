@@ -2,7 +2,7 @@
 # it without a retry. The run's keys have their own prefix and are deleted afterwards. Reports stay on the volume.
 #
 #   npm run build
-#   tar -c package.json package-lock.json dist/src workloads docker/kubernetes/Dockerfile | docker build -f docker/kubernetes/Dockerfile -t faultline:0.10.0 -
+#   tar -c package.json package-lock.json dist/src workloads docker/kubernetes/Dockerfile | docker build -f docker/kubernetes/Dockerfile -t faultline:0.11.0 -
 #   kubectl -n etcd-ts apply -f docker/kubernetes/job.yaml
 #   until kubectl -n etcd-ts logs job/faultline | grep -q .; do sleep 2; done; kubectl -n etcd-ts logs -f job/faultline
 #
@@ -61,7 +61,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: faultline
-          image: faultline:0.10.0
+          image: faultline:0.11.0
           imagePullPolicy: IfNotPresent
           args:
             - run

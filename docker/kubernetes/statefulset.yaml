@@ -1,6 +1,6 @@
 # Three members of etcd-ts, each with a name, an address and a volume that outlive its pod.
 #
-#   docker build -f docker/Dockerfile --target etcd-ts -t etcd-ts:0.10.0 .     # then push it, or load it into the cluster's nodes
+#   docker build -f docker/Dockerfile --target etcd-ts -t etcd-ts:0.11.0 .     # then push it, or load it into the cluster's nodes
 #   kubectl create namespace etcd-ts &&
 #     kubectl -n etcd-ts apply -f docker/kubernetes/network-policy.yaml -f docker/kubernetes/services.yaml -f docker/kubernetes/disruption-budget.yaml -f docker/kubernetes/statefulset.yaml
 #   kubectl -n etcd-ts apply -f docker/kubernetes/service-monitor.yaml        # where the Prometheus operator runs
@@ -90,7 +90,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: etcd
-          image: etcd-ts:0.10.0
+          image: etcd-ts:0.11.0
           imagePullPolicy: IfNotPresent
           args:
             - --name=$(POD_NAME)
