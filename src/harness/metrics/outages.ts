@@ -185,7 +185,9 @@ export class Acknowledgements {
     let longestNs = 0;
     for (const gap of gaps.near(wanted.spans)) {
       if (cuts.partOf(gap).isIdle && !lost.overlaps(gap)) continue;
-      for (const part of wanted.partsIn(gap)) longestNs = Math.max(longestNs, lengthOf([gapWithin(gap, part)]));
+      // The parts of one outage add up, because a second fault or a new phase divides a fault's interval.
+      const parts = new SpanSet(wanted.partsIn(gap).map((part) => gapWithin(gap, part)));
+      longestNs = Math.max(longestNs, lengthOf(parts.spans));
     }
     return longestNs;
   }

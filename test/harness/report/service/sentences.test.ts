@@ -144,6 +144,16 @@ test("a pause that was under way is not put down to the fault that it met, even 
   }
 });
 
+test("a run of an earlier release gives no cause for a pause that met a later occurrence of a fault", () => {
+  const crash = { name: "crash", members: ["n2"], down: ["n2"], from: 7 };
+  for (const to of [8, 13]) {
+    const { samples, verdict } = runOf({ faults: [HANG, { ...crash, from: 0.5, to: 1 }, { ...crash, to }] });
+    const faultOutages = samples.overview.faultOutages.map(({ metNs: _, ...stored }) => stored);
+    const stored = { ...samples, overview: { ...samples.overview, faultOutages }, electionTimeoutNs: 1e9 };
+    assert.match(measuredSentences(stored, verdict).at(-1), /, starting [12]\.\d s into the run \(/);
+  }
+});
+
 test("the idle time between sparse writes does not put a pause before the fault that caused it", () => {
   const freeze = { name: "freeze", members: ALL, frozen: ALL, from: 4, to: 9 };
   for (const seed of [2, 3]) {
@@ -244,6 +254,13 @@ test("a pause of all writes is not understated if it lay in an idle gap of the m
   const faults = [{ ...CUT_LINK, flaps: 1.5 }];
   // On n2, no write succeeds from 4.73 s to 6.50 s, and only a delete waits meanwhile.
   assert.match(sentencesOf({ faults, ratePerSecond: 40, seed: 10001 })[0], /, pausing for up to 1\.8\d s; /);
+});
+
+test("a brief second fault does not divide a member's pause", () => {
+  const compact = { name: "compact", members: ALL, from: 5, to: 5.02 };
+  const faults = [{ ...LAT, from: 1, to: 10 }, withoutClients(["n3"], 3, 7), compact];
+  const service = sentencesOf({ faults, deadlineSeconds: 5 }).find((one) => one.startsWith("During lat"));
+  assert.match(service, /pausing for up to 4\.0\d s/);
 });
 
 test("an outage that mostly follows the heal is neither a pause in the fault nor unbroken service", () => {

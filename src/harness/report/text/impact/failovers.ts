@@ -127,6 +127,10 @@ function causeText(outage: Span, samples: Samples): string {
       leadNs: (metNs ?? firstStartNs(fault)) - startNs,
       isMeasured: metNs !== undefined,
     }));
+  // Earlier releases recorded only the first start of a repeating fault. A later one may have met the outage.
+  const repeats = (fault: string): boolean =>
+    samples.stretches?.some(({ faults, occurrences }) => faults.includes(fault) && occurrences !== undefined) ?? false;
+  if (met.some(({ fault, leadNs, isMeasured }) => !isMeasured && leadNs <= -PAUSE_MIN_NS && repeats(fault))) return "";
   // An outage begins with the last success, which is always a little before the fault that causes it.
   const faults = met.flatMap(({ fault, leadNs }) => (leadNs < PAUSE_MIN_NS ? fault : []));
   const [later] = met.filter(({ leadNs }) => leadNs >= PAUSE_MIN_NS).sort((a, b) => a.leadNs - b.leadNs);
