@@ -77,11 +77,13 @@ export function explains(root: Onset, later: Onset, all: readonly Onset[]): bool
   // A member goes on after a data race, mostly without harm, so a frequent one would hide every other cause.
   if (isLogged(cause)) return false;
   if (effect.kind === "liveness" && cause.kind === "liveness") return explainsOutage(cause, effect, symptomsOf(all));
+  // A change of members waits until the list has the roles that it expects.
+  if (cause.kind === "violation" && cause.class === "changed member")
+    return effect.kind === "liveness" ? effect.cause === "membership-timeout" : effect.class === "wrong member list";
   if (effect.kind === "liveness") return cause.kind === "crash" || family === "wrong state";
   if (cause.kind !== "violation") return false;
   if (family === "wrong state") return !OF_THE_STREAM.some((name) => name === effect.class);
   if (family === "premature expiry" && SESSION_CHECKS.includes(effect.check)) return true;
-  if (cause.class === "changed member") return effect.class === "wrong member list";
   if (isExplainedByChecker(effect, later)) return family === "premature expiry" || READ_CHECKS.includes(cause.check);
   return cause.check === effect.check && SESSION_CHECKS.includes(cause.check);
 }

@@ -394,7 +394,7 @@ export const BUGS: readonly Bug[] = [
       { check: "admin", rule: "Unchanged", shape: "MemberUpdate of a learner" },
       { check: "converged", class: "wrong member list", shape: "MemberUpdate" },
     ],
-    consequences: classesOf("converged", "wrong member list"),
+    consequences: [...classesOf("converged", "wrong member list"), { cause: "membership-timeout" }],
     plans: ["etcd-21736"],
     trigger: "update-promotes-learner",
   },

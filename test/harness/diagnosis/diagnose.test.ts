@@ -125,6 +125,17 @@ test("21736 is named after the restarts that follow a MemberUpdate, if only the 
   assert.doesNotMatch(causesAfter("MemberAdd", "voter"), /etcd/);
 });
 
+test("a change of members that times out after an update has changed a member's role has the same cause", () => {
+  const [version, ...update] = wrongAdminResponse("3.6.4", "Unchanged", "MemberUpdate of a learner");
+  const [[{ finding }], [violation]] = update;
+  const causesWith = (timeoutAt: number): readonly string[] => {
+    const timeout = event(timeoutAt, "fault-unproven", { fault: "grow", cause: "membership-timeout", reason: "" });
+    return causesOf([{ finding: { ...finding, class: "changed member" } }, violation, timeout], version);
+  };
+  assert.deepEqual(causesWith(66), ["etcd 21736"]);
+  assert.deepEqual(causesWith(5), ["a membership change timed out", "etcd 21736"]);
+});
+
 function abandonedWaits(length: number, from: number, interval = 0): Part[] {
   const fields = { type: "lock", action: "campaign", outcome: { kind: "unknown" } };
   return Array.from({ length }, (_, i) => ({ record: step(from + i * interval, fields) }));
