@@ -23,13 +23,16 @@ test("a plugin's target gets partitions, kills and pauses", {
   const folder = temporaryDirectory(t);
   const script = join(folder, "wrapper");
   writeFileSync(script, `#!/bin/sh\necho "$1" >> "$0.calls"\nexec etcd "$@"\n`, { mode: 0o755 });
-  const faults = `faults:
+  // Without pre-vote, the follower of etcd 3.4 returns with a higher term and a shorter log. Each election that it then
+  // starts fails and delays the others', so the next fault may find no leader by which to choose a follower.
+  const faults = `flags: { pre-vote: true }
+faults:
   - { partition: { isolate: follower }, phase: steady, at: 0s, duration: 2s }
   - { kill: { member: follower }, phase: steady, at: 3s, duration: 1s }
   - { pause: { member: follower }, phase: steady, at: 6s, duration: 1s }`;
   const plan = planOf(`wrapped=${script}`, faults);
   const { verdict, samples, reportPath } = await run(plan, join(folder, "reports"));
-  assert.equal(verdict.exitCode, 0, verdict.headline);
+  assert.equal(verdict.exitCode, 0, JSON.stringify(verdict.outcome.reasons));
   assert.equal(samples.environment.target, `wrapped=${script}, 3 members, processes`);
   assert.equal(readFileSync(`${script}.calls`, "utf8"), "--max-txn-ops=256\n".repeat(4), "three starts and a restart");
   assert.deepEqual(readPlan(dirname(reportPath)).target, plan.target);
