@@ -51,6 +51,8 @@ export interface LoopListener extends ApplyListener {
 
 const SNAPSHOT_COUNT = 10_000;
 const CATCH_UP_ENTRIES = 5_000;
+/** The most entries that are kept for a follower while it gets a snapshot. `LOG_BYTES` applies to them too. */
+const RESTORE_ENTRIES = 250_000;
 const LOG_BYTES = 64 * 1024 ** 2;
 /** The log base of a joining member, which has neither entries nor a configuration yet. */
 const EMPTY_BASE: LogBase = { index: 0 as LogIndex, term: 0 as Term, configuration: { voters: [], learners: [] } };
@@ -292,7 +294,9 @@ export class Loop {
     if (base === null) return;
     this.#logBase = base;
     trace.info("saved snapshot", { "snapshot-index": base.index });
-    const index = Math.max(base.index - catchUpEntries, this.#core.startWithin(base.index, logBytes)) as LogIndex;
+    // Without the entries that follow its snapshot, a follower would need another, and under load would never catch up.
+    const kept = Math.max(catchUpEntries, Math.min(base.index - this.#core.restoresFrom, RESTORE_ENTRIES));
+    const index = Math.max(base.index - kept, this.#core.startWithin(base.index, logBytes)) as LogIndex;
     if (index > this.#core.baseIndex) this.step({ kind: "compact", index });
   }
 }

@@ -82,6 +82,11 @@ export class RaftCore {
     return this.#state.log.startWithin(to, maxBytes);
   }
 
+  /** The lowest index after which a follower that gets a snapshot needs the entries, or Infinity. */
+  get restoresFrom(): number {
+    return Math.min(...this.#replication.progress.values().map(({ restoresFrom }) => restoresFrom ?? Infinity));
+  }
+
   step(input: RaftInput): void {
     switch (input.kind) {
       case "tick":

@@ -29,6 +29,8 @@ export class Progress {
   #wasActive = false;
   /** In the `snapshot` state, the log base: replication can resume once the peer matches this index. */
   #base = 0 as LogIndex;
+  /** True from the request of a snapshot until the peer has also acknowledged the entries that follow it. */
+  #isRestoring = false;
   /** The highest commit index sent, whether or not it arrived: heartbeats repeat it. */
   commitSent = 0 as LogIndex;
 
@@ -57,6 +59,11 @@ export class Progress {
   /** Whether the peer responded in the current or the previous election timeout. */
   get isLive(): boolean {
     return this.#active || this.#wasActive;
+  }
+
+  /** The index after which a live peer needs the entries in order to go on from its snapshot; otherwise null. */
+  get restoresFrom(): LogIndex | null {
+    return this.#isRestoring && this.isLive ? (Math.max(this.#base, this.#match) as LogIndex) : null;
   }
 
   /** Whether an append with entries may be sent now. */
@@ -94,6 +101,7 @@ export class Progress {
       this.#advanced = true;
       this.#stalled = false;
     }
+    if (index >= (this.#inFlight.at(-1) ?? Infinity)) this.#isRestoring = false;
     while (this.#inFlight.length > 0 && (this.#inFlight[0] as LogIndex) <= index) this.#inFlight.shift();
     // A response to an older append does not end the probe, unless it covers the probed index.
     const isFound = this.#state === "snapshot" ? index >= this.#base : index >= this.#next - 1;
@@ -138,6 +146,7 @@ export class Progress {
     this.#probeFrom(this.#next, false);
     this.#state = "snapshot";
     this.#base = base;
+    this.#isRestoring = true;
   }
 
   /**

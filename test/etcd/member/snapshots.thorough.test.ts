@@ -75,6 +75,28 @@ async function agree(cluster: MemberCluster): Promise<void> {
   for (const each of rest) assert.deepEqual(each, first);
 }
 
+test("a follower needs one snapshot, although the log is compacted several times while it is copied", async () => {
+  const cluster = new MemberCluster(3, COMPACT_OFTEN);
+  const leader = await cluster.serving();
+  cluster.isolate(follower(cluster, leader));
+  await putMany(cluster, leader, 40);
+  const copyStore = leader.log.copyStore.bind(leader.log);
+  const resume = Promise.withResolvers<void>();
+  let copiedAt: number | null = null;
+  leader.log.copyStore = async () => {
+    const copy = await copyStore();
+    copiedAt ??= copy.base.index;
+    await resume.promise;
+    return copy;
+  };
+  cluster.heal();
+  await cluster.until(() => copiedAt !== null, "the store is copied");
+  await putMany(cluster, leader, 40);
+  resume.resolve();
+  await agree(cluster);
+  assert.equal(cluster.snapshotsDelivered, 1);
+});
+
 test("a follower that needs compacted entries gets a snapshot, and its watchers see each event exactly once", async () => {
   const cluster = new MemberCluster(3, COMPACT_OFTEN);
   const leader = await cluster.serving();
