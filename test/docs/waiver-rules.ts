@@ -194,9 +194,10 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
       "A plan under a suite's key `bugs` shows the trigger and a symptom of any catalogued bug, and both the target and the previous build (`--against`) have that bug.",
     ],
     limits: [
-      "The waiver covers only the symptoms that the catalogue lists for the bug, and the effects of a CORRUPT alarm as described next.",
+      "The waiver covers only the symptoms that the catalogue lists for the bug, and the effects of a divergence as described next.",
       "In a hunt, if the bug made the members' data diverge and raised a CORRUPT alarm, the waiver also covers the requests that the alarm blocked. For each kind of request, the alarm must explain the first outage in the run.",
-      "A CORRUPT alarm does not explain a kind of request that, after the load, mostly failed with another error on any member.",
+      "In a hunt, if the bug made the members give one revision to different writes, the waiver also covers an outage whose error is a future revision.",
+      "A divergence does not explain a kind of request that, after the load, mostly failed with another error on any member.",
       "If the whole cluster committed nothing (the liveness failure `all writes`), it is enough that CORRUPT is the most frequent error across all members. A member that hangs at the same time may therefore go unnoticed.",
       "In a hunt, the waiver does not apply to a build from source, or if you pass `--include-known-bugs`.",
     ],

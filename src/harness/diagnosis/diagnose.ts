@@ -3,12 +3,12 @@ import type { Divergence } from "../model/divergence.ts";
 import type { Failure } from "../model/failure.ts";
 import type { BugMatch } from "../model/known-bug.ts";
 import { causeName, correctedName, divergenceName, explains, familyOf, isAlike } from "./causes.ts";
-import { isBlockedByAlarm } from "./corrupt-alarm.ts";
 import type { Diagnosis } from "./diagnosis.ts";
 import type { RunFacts } from "./facts.ts";
 import { type EtcdBuild, matchOf } from "./match.ts";
 import { type DescribedOnset, type Onset, onsetsOf } from "./onsets.ts";
 import { isOfRequests } from "./outages.ts";
+import { isProvenOutage } from "./proven-outages.ts";
 
 /** A symptom that no earlier one explains. `onsets` has it, and those that follow from it. */
 interface Chain {
@@ -44,7 +44,7 @@ export function diagnose(
     const title = divergence && match === null ? divergenceName(divergence, facts) : correctedName(cause, root, facts);
     const shown = { ...(title !== undefined && { title }), ...(divergence && { divergence }), ...(after && { after }) };
     const isWrongState = familyOf(root, all) === "wrong state";
-    const outages = isWrongState ? own.filter((onset) => isBlockedByAlarm(onset, facts)) : [];
+    const outages = isWrongState ? own.filter((onset) => isProvenOutage(onset, own, facts)) : [];
     const proven = outages.length > 0 && { provenConsequences: outages.map(({ symptom }) => symptom) };
     return { cause, ...shown, ...proven, symptoms: own.map(({ symptom }) => symptom), text, counterexample, match };
   });

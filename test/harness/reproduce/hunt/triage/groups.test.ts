@@ -203,6 +203,15 @@ test("an outage after a known divergence is waived only if the CORRUPT alarm exp
   assert.ok(huntOf([onCheckout]).groups[0].symptoms.every(({ isWaived }) => !isWaived));
 });
 
+test("members whose revisions have diverged explain errors for a future revision, but no hang", () => {
+  const reason = "etcdserver: mvcc: required revision is a future revision";
+  const reused = (at: number) => found(at, "linearizable/duplicate revision");
+  assert.equal(statusAfterSplit(unrecovered("look-back", { reason }), reused(4)), "PASS");
+  assert.equal(statusAfterSplit(unrecovered("look-back", { reason }), reused(16)), "FAIL");
+  assert.equal(statusAfterSplit(unrecovered("look-back", { reason })), "FAIL");
+  assert.equal(statusAfterSplit(unrecovered("look-back"), reused(4)), "FAIL");
+});
+
 test("members that refuse under the CORRUPT alarm do not hide one that hangs", () => {
   const statusOf = (reasonOfN3: string) => {
     const reasons = { n1: CORRUPT, n2: CORRUPT, n3: reasonOfN3 };
