@@ -15,7 +15,7 @@ export interface Diagnosis {
   readonly divergence?: Divergence | undefined;
   /** The earliest first. */
   readonly symptoms: readonly Failure[];
-  /** The outages among `symptoms` that the CORRUPT alarm of a wrong state explains. Absent if there are none. */
+  /** The outages among `symptoms` that a wrong state is proven to explain. Absent if there are none. */
   readonly provenConsequences?: readonly Failure[];
   /** The earliest symptom in a sentence. Empty if the run's records were not read. */
   readonly text: string;
