@@ -34,31 +34,32 @@ interface Screen<Value extends Setting> {
 
 export class FileValues {
   /** Screening and spelling a value is slow, so each waits here, with what does so, until an output may quote it. */
-  readonly #waiting = new Map<Setting, () => void>();
+  readonly #waiting = new Map<string, { readonly value: string; screen(): void }>();
   readonly #screenedPerPart = new Map<string, number>();
-  #count = 0;
+  readonly #added = new Set<string>();
   readonly #values = new WithheldValues(Number.POSITIVE_INFINITY);
   /** The values that are too short to be replaced without their keys. */
   readonly #short = new Matcher();
   readonly #keysOfShort = new Map<string, Set<string>>();
 
-  /** Throws `RangeError` beyond `VALUES_MAX`. */
-  add<Value extends Setting>(setting: Value, screen: Screen<Value>): void {
-    if (++this.#count > VALUES_MAX) throw new RangeError(`cannot withhold more than ${VALUES_MAX} values`);
-    this.#waiting.set(setting, () => {
-      for (const value of screen.withheldOf(setting)) this.#withhold({ name: setting.name, value }, screen.published);
-    });
+  /** Throws `RangeError` beyond `VALUES_MAX` keys. Each run of a series adds the same keys again. */
+  add<Value extends Setting>(key: string, setting: Value, { published, withheldOf }: Screen<Value>): void {
+    if (this.#added.add(key).size > VALUES_MAX) throw new RangeError(`cannot withhold more than ${VALUES_MAX} values`);
+    const screen = (): void => {
+      for (const value of withheldOf(setting)) this.#withhold({ name: setting.name, value }, published);
+    };
+    this.#waiting.set(key, { value: setting.value, screen });
   }
 
   #screenFor(outputs: readonly string[]): void {
     if (this.#waiting.size === 0) return;
     const fragments = new Fragments(outputs);
     const countOf = (part: string): number => this.#screenedPerPart.get(part) ?? 0;
-    for (const [setting, screen] of this.#waiting) {
-      const parts = fragments.partsOf(setting.value);
+    for (const [key, { value, screen }] of this.#waiting) {
+      const parts = fragments.partsOf(value);
       if (parts?.every((part) => countOf(part) >= SCREENED_PER_PART_MAX)) continue;
       for (const part of new Set(parts)) this.#screenedPerPart.set(part, countOf(part) + 1);
-      this.#waiting.delete(setting);
+      this.#waiting.delete(key);
       screen();
     }
   }

@@ -82,8 +82,9 @@ export function isEnvFile(path: string, option: string): boolean {
  * rules out sharing it, or null.
  */
 export function whyPrivate(path: string, option: string, folders: readonly string[]): string | null {
-  if (PROGRAM.test(realpathSync(path))) return null;
   const names = [path, realpathSync(path)].map((each) => basename(each));
+  // The last part of a name such as .env.sh or .env.pl does not make the file a program.
+  if (PROGRAM.test(realpathSync(path)) && !names.some((name) => ENV_FILE.test(name))) return null;
   if (names.some((name) => isEnvFile(name, option))) return "is a .env file";
   if (names.some((name) => KEY_FILE.test(name))) return "holds a private key";
   const isCredentials = (name: string): boolean => CREDENTIALS_FILE.test(name) || name.split(".").some(mentionsSecret);

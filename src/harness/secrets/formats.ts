@@ -5,6 +5,7 @@
  */
 import { parseEnv } from "node:util";
 import { isPair, isScalar, parseAllDocuments, visit } from "yaml";
+import { isOrdinary } from "./withheld.ts";
 
 export interface Setting {
   /** The key that the value belongs to; empty if there is none. */
@@ -115,7 +116,12 @@ function* lineSettings(text: string, hasDirectives: boolean): Generator<Setting>
     if (/^([#;!]|\/\/|\[.*\]$|$)/.test(content)) continue;
     const match = ASSIGNMENT.exec(content) ?? (hasDirectives ? DIRECTIVE : SPACED_ASSIGNMENT).exec(content);
     const [, name = "", rest = content.replace(/^- +/, "")] = match ?? [];
-    if (match === null && /\s/.test(rest) && text.trim() !== content) continue;
+    if (match === null && /\s/.test(rest) && text.trim() !== content) {
+      // Such a line is prose or the row of a table, whose ordinary words would be found in any output.
+      for (const value of rest.split(/[\s"',;()[\]{}]+/))
+        if (!isOrdinary(value.replace(/[.:!?]$/, ""))) yield { name, value };
+      continue;
+    }
     // A list or a table with strings has keys among them, and `quotedSettings` has its values.
     if (/^[[{].*["']/.test(rest)) continue;
     const uncommented = rest.replace(/\s[#;].*/, "").trimEnd();

@@ -114,20 +114,24 @@ export function fileWithholder(app: App, plan: Plan, environment: NodeJS.Process
   const urls = Object.entries(inheritedBy(environment))
     .filter(([, value]) => /\b(https?|socks\w*):\/\/|:[^/]*@/.test(value))
     .map(([name, value]) => ({ name, value, isPrivate: true }));
-  const withheldOf = ({ name, value, isPrivate }: FileSetting): readonly string[] => {
+  const isPublic = ({ isPrivate }: FileSetting): boolean => app.publicSettings === true && !isPrivate;
+  const withheldOf = (setting: FileSetting): readonly string[] => {
+    const { name, value } = setting;
     const isShown =
       shown.has(value) ||
-      (app.publicSettings && !isPrivate) ||
+      isPublic(setting) ||
       screenedValuesIn(value, place, isName).every(({ withheld }) => withheld.length === 0);
     return [...secretsIn(value, name), ...(isShown ? [] : [value])];
   };
   const seen = new Set<string>();
   return (dataDir) => {
     for (const setting of [...urls, ...settingsInFilesOf(app, dataDir)]) {
-      const key = `${setting.isPrivate} ${setting.name}\0${setting.value}`;
+      const key = `${app.name} ${setting.isPrivate} ${setting.name}\0${setting.value}`;
       if (seen.has(key)) continue;
       seen.add(key);
-      fileValues.add(setting, { published, withheldOf });
+      // A public value must not count towards the limit, because `publicSettings` is the way out of it.
+      if (isPublic(setting) && withheldOf(setting).length === 0) continue;
+      fileValues.add(key, setting, { published, withheldOf });
     }
   };
 }

@@ -14,6 +14,7 @@ import type { AppRecord } from "../../../src/harness/apps/model/checks.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import { loadPlanText } from "../../../src/harness/run/plan-file.ts";
 import { FileValues } from "../../../src/harness/secrets/file-values.ts";
+import { whyPrivate } from "../../../src/harness/secrets/files.ts";
 import type { Setting } from "../../../src/harness/secrets/formats.ts";
 import {
   fileWithholder,
@@ -178,6 +179,51 @@ test("files are found anywhere below config/, and the nearest .env above", async
   assertWithheld(plan, ["Zq9xabove1", "Zq9xbelow2", "Zq9xbelow3"]);
 });
 
+test("a file of several lines is read whatever its name, if it is listed, mentioned or among settings", async (t) => {
+  const files = {
+    "listed/variables": "A=Zq9xlines1\nB=2\n",
+    "listed/app.settings": '[db]\nsigner = "Zq9xlines2"\n',
+    "listed/signers.txt": "Zq9xlines3\nZq9xlines4\n",
+    "listed/tenants.csv": "name,signer\nalice,Zq9xlines5\nBob Smith,kqzvwXtrbn\n",
+    "listed/tenants.tsv": "name\tsigner\nalice\tZq9xlines6\n",
+    "listed/app.yaml.tmpl": "db:\n  signer: Zq9xlines7\n",
+    "listed/notes.txt": "Failed calls are retried.\nStarting takes 10 seconds on etcd 3.7.5.\n",
+    "listed/Main.scala": 'def main() =\n  log.error("lost 4 locks")\n',
+    "config.json": '{"include":"more/local.inc"}',
+    "more/local.inc": "a = Zq9xlines8\nb = 2\n",
+    "conf.d/10-local": "a Zq9xlines9\nb 2\n",
+  };
+  const plan = await planWith(t, files, { command: ["app"], files: ["listed"] });
+  assertWithheld(
+    plan,
+    Array.from({ length: 9 }, (_, i) => `Zq9xlines${i + 1}`),
+  );
+  assertWithheld(plan, ["kqzvwXtrbn"]);
+  const prose = ["lost 4 locks", "Failed calls are retried.", "Starting takes 10 seconds on etcd 3.7.5."];
+  assert.deepEqual(shared(plan, prose), prose);
+});
+
+test("a large file in a folder of settings is read if a variable has its path", async (t) => {
+  const files = { "etc/large.ini": `${"; padding\n".repeat(14_000)}a = Zq9xlarge\n` };
+  const app = { command: ["app", "--config-dir", "etc"], env: { LARGE: "etc/large.ini" } };
+  assertWithheld(await planWith(t, files, app), ["Zq9xlarge"]);
+});
+
+test("a .env file stays private if its name ends like a program's", async (t) => {
+  const files = { ".env.pl": "A=Zq9xpoland", ".env.md": "A=Zq9xmoldova" };
+  const plan = await planWith(t, files, { publicSettings: true });
+  assertWithheld(plan, ["Zq9xpoland", "Zq9xmoldova"]);
+  assert.equal(whyPrivate(join(plan.apps[0].dir, ".env.pl"), "", []), "is a .env file");
+});
+
+test("the limit counts a value once, however many runs add it", () => {
+  const values = new FileValues();
+  const add = (i) => values.add(String(i), { name: "", value: "a" }, { published: "", withheldOf: () => [] });
+  for (let i = 0; i < 500_000; i++) add(i);
+  add(0);
+  assert.throws(() => add(500_000), RangeError);
+});
+
 test("the scheme of a withheld URL stays in other URLs", async (t) => {
   const plan = await planWith(t, { ".env": "HOOK=https://hooks.example/Zq9xhook" });
   const lines = ["https://hooks.example/Zq9xhook", "GET https://other.example failed"];
@@ -193,7 +239,8 @@ test("of many similar values, only the printed ones are screened, however they w
     screened++;
     return [value];
   };
-  for (let i = 1; i <= 10_000; i++) values.add({ name: "url", value: urlOf(i) }, { published: "", withheldOf });
+  for (let i = 1; i <= 10_000; i++)
+    values.add(String(i), { name: "url", value: urlOf(i) }, { published: "", withheldOf });
   assert.equal(screened, 0);
   const padding = " ".repeat(200);
   for (const [before, printed, after] of [
@@ -258,6 +305,12 @@ test("`publicSettings` shows variables, arguments and configuration, but no secr
   assert.deepEqual(app?.command, ["app", "--cell=Cell-B7", "--api-key=_REDACTED_", "secrets.json"]);
   assert.deepEqual(app?.env, { ZONE: "eu-west-9", DB_PASSWORD: "_REDACTED_", PASSED: "_REDACTED_" });
   assert.equal(redact("--set apps.app.env.ZONE=eu-west-9"), "--set apps.app.env.ZONE=eu-west-9");
+});
+
+test("`publicSettings` admits files that have too many values to withhold", async (t) => {
+  const lists = Array.from({ length: 6 }, (_, list) => Array.from({ length: 90_000 }, (_, i) => `${list}x${i}`));
+  const files = Object.fromEntries(lists.map((values, list) => [`${list}.json`, JSON.stringify(values)]));
+  assertWithheld(await planWith(t, { ...files, ".env": "A=Zq9xamong" }, { publicSettings: true }), ["Zq9xamong"]);
 });
 
 test("the advice names `publicSettings` for evidence that lacks a value, unless it has that advice", async (t) => {
