@@ -335,7 +335,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     becomes: "warning",
   },
   "unfit-entry": {
-    shown: "an entry that tests what the target does not have",
+    shown: "an entry that needs what the target or the host does not have",
     scope: "series",
     covers: ["no-result"],
     becomes: "warning",
