@@ -83,9 +83,8 @@ export function isEnvFile(path: string, option: string): boolean {
  */
 export function whyPrivate(path: string, option: string, folders: readonly string[]): string | null {
   const names = [path, realpathSync(path)].map((each) => basename(each));
-  // The last part of a name such as .env.sh or .env.pl does not make the file a program.
-  if (PROGRAM.test(realpathSync(path)) && !names.some((name) => ENV_FILE.test(name))) return null;
   if (names.some((name) => isEnvFile(name, option))) return "is a .env file";
+  if (PROGRAM.test(realpathSync(path))) return null;
   if (names.some((name) => KEY_FILE.test(name))) return "holds a private key";
   const isCredentials = (name: string): boolean => CREDENTIALS_FILE.test(name) || name.split(".").some(mentionsSecret);
   return [option, ...names, ...folders].some(isCredentials) ? "holds credentials" : null;

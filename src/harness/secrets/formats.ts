@@ -5,7 +5,7 @@
  */
 import { parseEnv } from "node:util";
 import { isPair, isScalar, parseAllDocuments, visit } from "yaml";
-import { isOrdinary } from "./withheld.ts";
+import { isOrdinary, isPhrase } from "./withheld.ts";
 
 export interface Setting {
   /** The key that the value belongs to; empty if there is none. */
@@ -30,6 +30,9 @@ const ELEMENT = /<([\w.:-]+)(?:\s[^<>]*)?>\s*(?:<!\[CDATA\[([\s\S]*?)\]\]>|([^<]
 const FALLBACK = /\$\{[\w.-]+:[-=]?([^{}]+)\}/g;
 /** A longer value is returned in parts, because the cost of finding its pieces grows faster than its length. */
 const CHUNK = /.{1,4096}/gs;
+/** Matches a word of prose, of source code or of a table. */
+const WORD = /[^\s"'`,;:=()[\]{}<>|]{1,4096}/g;
+const NUMBER = /^[-+]?\d{0,13}(\.\d+)?\.?$/;
 const ESCAPED: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", b: "\b", f: "\f" };
 const ENTITIES: Readonly<Record<string, string>> = { amp: "&", lt: "<", gt: ">", quot: '"', apos: "'" };
 
@@ -54,6 +57,15 @@ export function settingsInScript(text: string): readonly Setting[] {
 export function settingsInModule(text: string): readonly Setting[] {
   const assignments = text.match(/\b\w+["']? *(?:=>?|:|\|\||\?\?) *("[^"\s]+"|'[^'\s]+')/g) ?? [];
   return [...quotedSettings(assignments.map((each) => each.replace(/^(\w+)["']?[^"']+/, "$1=")).join("\n"))];
+}
+
+/** What may be a secret in a text of unknown form. Its messages, names and numbers would be found in any output. */
+export function unusualWordsIn(text: string): readonly string[] {
+  const isUsual = (word: string): boolean =>
+    NUMBER.test(word) ||
+    isOrdinary(word.replace(/[.!?]$/, "")) ||
+    word.split(/[-_./]/).every((part) => isOrdinary(part) || isPhrase(part));
+  return [...new Set(text.match(WORD))].filter((word) => !isUsual(word));
 }
 
 function settingsInEnv(text: string): readonly Setting[] {
@@ -117,9 +129,7 @@ function* lineSettings(text: string, hasDirectives: boolean): Generator<Setting>
     const match = ASSIGNMENT.exec(content) ?? (hasDirectives ? DIRECTIVE : SPACED_ASSIGNMENT).exec(content);
     const [, name = "", rest = content.replace(/^- +/, "")] = match ?? [];
     if (match === null && /\s/.test(rest) && text.trim() !== content) {
-      // Such a line is prose or the row of a table, whose ordinary words would be found in any output.
-      for (const value of rest.split(/[\s"',;()[\]{}]+/))
-        if (!isOrdinary(value.replace(/[.:!?]$/, ""))) yield { name, value };
+      for (const value of unusualWordsIn(rest)) yield { name, value };
       continue;
     }
     // A list or a table with strings has keys among them, and `quotedSettings` has its values.

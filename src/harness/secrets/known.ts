@@ -125,7 +125,7 @@ export function fileWithholder(app: App, plan: Plan, environment: NodeJS.Process
   };
   const seen = new Set<string>();
   return (dataDir) => {
-    for (const setting of [...urls, ...settingsInFilesOf(app, dataDir)]) {
+    for (const setting of Iterator.concat(urls, settingsInFilesOf(app, dataDir))) {
       const key = `${app.name} ${setting.isPrivate} ${setting.name}\0${setting.value}`;
       if (seen.has(key)) continue;
       seen.add(key);

@@ -6,7 +6,7 @@ import { type App, commandsOf, instanceNames } from "../apps/model/app.ts";
 import { isSystemError } from "../model/exit.ts";
 import { CONFIGURATION_MAX_BYTES, isEnvFile, PROGRAM, pathsUnder, whyPrivate } from "./files.ts";
 import { namedWord, PRIVATE_KEY } from "./find.ts";
-import { type Setting, settingsIn, settingsInModule, settingsInScript } from "./formats.ts";
+import { type Setting, settingsIn, settingsInModule, settingsInScript, unusualWordsIn } from "./formats.ts";
 
 const FILE_MAX_BYTES = 2 ** 20;
 const CONFIGURATION = /\.(json[c5]?|ya?ml|toml|ini|properties|conf|config|cfg|cnf|xml|hcl)$/i;
@@ -15,9 +15,7 @@ const CONVENTIONAL = /^(conf|configs?|settings|application|appsettings)([._-]|$)
 const CONFIGURATION_MODULE = /^(.*[._])?(config|settings)\.([cm]?[jt]s|py|rb|php|exs|lua)$/;
 /** What builds a program, describes it or was written by it. A stack trace is full of the names in these files. */
 const NO_SETTINGS =
-  /^(go\.(mod|sum|work)|package(-lock)?\.json|pnpm-lock\.yaml|tsconfig.*\.json|requirements.*\.txt|(pyproject|Cargo)\.toml|pom\.xml|Makefile|CMakeLists\.txt|README|LICENSE)$|\.(lock|md|log|jsonl|crt)$/;
-/** Source code that `PROGRAM` does not match. Its strings are messages too. */
-const OTHER_SOURCE = /\.(cc?|hh?|[ch](pp|xx)|proto|scala|kts|groovy|gradle|swift|dart|[eh]rl|hs|mli?|fs|zig|nim)$/;
+  /^(go\.(mod|sum|work)|package(-lock)?\.json|pnpm-lock\.yaml|tsconfig.*\.json|requirements.*\.txt|(pyproject|Cargo)\.toml|pom\.xml|Makefile)$|\.(lock|md|log|jsonl|crt)$/;
 /** Separates the paths in a script, and in a word such as `-Dconfig=file:a.conf,b.conf` or `@arguments.txt`. */
 const PATH_SEPARATOR = /[\s"'`=,:;@<>|&()]+/;
 /** Matches a word in a program's source that may be the path of a file. */
@@ -32,7 +30,7 @@ interface Candidate {
   readonly path: string;
   /** The option, the variable or the key that has the path as its value; empty if there is none. */
   readonly option: string;
-  /** Whether the application is told to use it. A large file that is only listed or mentioned is taken for data. */
+  /** Whether the application is told to use it. A file that is only listed or mentioned may be mere data. */
   readonly isGiven: boolean;
 }
 
@@ -51,17 +49,16 @@ export function* settingsInFilesOf(app: App, dataDir = "{data}"): Generator<File
   const seen = new Set<string>();
   for (const { path, option, isGiven } of candidates) {
     const isEnv = isEnvFile(path, option);
-    const key = `${isEnv} ${path}`;
+    const key = `${isEnv} ${isGiven} ${path}`;
     if (seen.has(key) || (!isEnv && NO_SETTINGS.test(basename(path)))) continue;
-    const text = textOf(path, isGiven || isEnv ? FILE_MAX_BYTES : CONFIGURATION_MAX_BYTES);
-    // A file that is too large for one candidate may come again as a given one.
-    if (text === null) continue;
     seen.add(key);
+    const text = textOf(path, isGiven || isEnv ? FILE_MAX_BYTES : CONFIGURATION_MAX_BYTES);
+    if (text === null) continue;
     const mention = (written: string, name: string): void => {
       for (const folder of [app.dir, dirname(path)])
         candidates.push({ path: resolve(folder, written), option: name, isGiven: false });
     };
-    if (!isEnv && (PROGRAM.test(path) || OTHER_SOURCE.test(path) || text.startsWith("#!"))) {
+    if (!isEnv && (PROGRAM.test(path) || text.startsWith("#!"))) {
       for (const word of new Set([".env", ...(text.match(PATH_IN_SOURCE) ?? [])]))
         if (CONFIGURATION.test(word) || PROGRAM.test(word) || isEnvFile(word, "")) mention(word, "");
       for (const setting of settingsInProgram(path, text)) yield { ...setting, isPrivate: false };
@@ -69,6 +66,10 @@ export function* settingsInFilesOf(app: App, dataDir = "{data}"): Generator<File
     }
     const folders = dirname(relative(app.dir, path)).split("/");
     const isPrivate = isEnv || whyPrivate(path, option, folders) !== null || text.search(PRIVATE_KEY) >= 0;
+    if (!isGiven && !isPrivate && !CONFIGURATION.test(path) && text.trim().includes("\n")) {
+      for (const value of unusualWordsIn(text)) yield { name: "", value, isPrivate };
+      continue;
+    }
     for (const setting of settingsIn(path, text, isEnv)) {
       yield { ...setting, isPrivate };
       if (/^[\w-]*[./][\w./-]*$/.test(setting.value)) mention(setting.value, setting.name);

@@ -180,7 +180,10 @@ test("files are found anywhere below config/, and the nearest .env above", async
 });
 
 test("a file of several lines is read whatever its name, if it is listed, mentioned or among settings", async (t) => {
+  const errors = ["code = DeadlineExceeded desc = context deadline exceeded", "ErrCompacted: lease_owner_id 0.25"];
   const files = {
+    "listed/errors.txt": errors.join("\n"),
+    "listed/rows": "{ Zq9xrow }\n# Zq9xcomment\n",
     "listed/variables": "A=Zq9xlines1\nB=2\n",
     "listed/app.settings": '[db]\nsigner = "Zq9xlines2"\n',
     "listed/signers.txt": "Zq9xlines3\nZq9xlines4\n",
@@ -199,21 +202,31 @@ test("a file of several lines is read whatever its name, if it is listed, mentio
     Array.from({ length: 9 }, (_, i) => `Zq9xlines${i + 1}`),
   );
   assertWithheld(plan, ["kqzvwXtrbn"]);
-  const prose = ["lost 4 locks", "Failed calls are retried.", "Starting takes 10 seconds on etcd 3.7.5."];
+  assertWithheld(plan, ["Zq9xcomment", "Zq9xrow"]);
+  const prose = [...errors, "lost 4 locks", "Failed calls are retried.", "Starting takes 10 seconds on etcd 3.7.5."];
   assert.deepEqual(shared(plan, prose), prose);
 });
 
-test("a large file in a folder of settings is read if a variable has its path", async (t) => {
-  const files = { "etc/large.ini": `${"; padding\n".repeat(14_000)}a = Zq9xlarge\n` };
-  const app = { command: ["app", "--config-dir", "etc"], env: { LARGE: "etc/large.ini" } };
-  assertWithheld(await planWith(t, files, app), ["Zq9xlarge"]);
+test("a file that the application is given is read in full, whatever its name", async (t) => {
+  const files = { "config.groovy": 'a = "g1! g2!"\nb = 2', LICENSE: "l1! l2!", "users.tsv": "a\tZq9xgiven\nb\tc" };
+  assertWithheld(await planWith(t, files), ["g1! g2!", "l1! l2!", "Zq9xgiven"]);
+});
+
+test("a large or unusual file in a folder of settings is read as settings if a variable has its path", async (t) => {
+  const files = {
+    "etc/large.ini": `${"; padding\n".repeat(14_000)}a = Zq9xlarge\n`,
+    "etc/local": "a = open sesame now\nb = 2",
+  };
+  const app = { command: ["app", "--config-dir", "etc"], env: { LARGE: "etc/large.ini", LOCAL: "etc/local" } };
+  assertWithheld(await planWith(t, files, app), ["Zq9xlarge", "open sesame now"]);
 });
 
 test("a .env file stays private if its name ends like a program's", async (t) => {
-  const files = { ".env.pl": "A=Zq9xpoland", ".env.md": "A=Zq9xmoldova" };
+  const files = { ".env.pl": "A=Zq9xpoland", ".env.md": "A=Zq9xmoldova", "own.sh": "A=1" };
   const plan = await planWith(t, files, { publicSettings: true });
   assertWithheld(plan, ["Zq9xpoland", "Zq9xmoldova"]);
   assert.equal(whyPrivate(join(plan.apps[0].dir, ".env.pl"), "", []), "is a .env file");
+  assert.equal(whyPrivate(join(plan.apps[0].dir, "own.sh"), "--env-file", []), "is a .env file");
 });
 
 test("the limit counts a value once, however many runs add it", () => {
