@@ -30,7 +30,8 @@ function unused({ unusedRepairs = [] }: Verdict, wanted: string) {
 }
 
 test("the named flags make a follower catch up from a snapshot, with the keys of its leases", async (t) => {
-  const leases = "leases: { count: 4, ttl: 30s, keepAliveEvery: 1s, replaceEvery: 1s, attachKeys: true }";
+  // A lease must be renewed well before it is replaced, or the check of leases has nothing to examine.
+  const leases = "leases: { count: 4, ttl: 30s, keepAliveEvery: 100ms, replaceEvery: 1s, attachKeys: true }";
   const plan = planWith("partition: { isolate: follower }, duration: 1500ms", 3);
   const first = await pass(t, plan);
   assert.equal(unused(first.verdict, "truncation"), undefined);
