@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { gunzipSync } from "node:zlib";
@@ -127,6 +127,34 @@ test("a pack embeds a configuration whole, whose values its evidence shows only 
   faultline(workspace, ["report", shown], 0);
   assert.match(shared(shown, "report.html"), /us-east-1 cell = .*Cell-B7.*SIGNER=_REDACTED_/);
   assert.deepEqual(parse(shared(shown, "pack.yaml")).apps[0].env, { REGION: "us-east-1" });
+});
+
+test("the values of listed files stay out of a report, and their messages stay in it", (t) => {
+  const listed = {
+    "tenants.csv": "name,signer\nBob Smith,Zq9xtable\n",
+    "tokens.jsonl": '{"a":"Zq9xfirst"}\n{"a":"Zq9xsecond"}\n',
+    "secrets.md": "signer = Zq9xmarkdown\n",
+    "errors.txt": "context deadline exceeded\nErrCompacted\n",
+    ".env.sh": "SIGNER=Zq9xscript\n",
+  };
+  const app = { name: "app", command: ["sh", "app.sh"], restart: "never", finishWithin: "60s", files: ["data"] };
+  const workspace = workspaceOf(t, { apps: [app] });
+  mkdirSync(join(workspace.folder, "data"));
+  for (const [name, text] of Object.entries(listed)) writeFileSync(join(workspace.folder, "data", name), text);
+  writeFileSync(join(workspace.folder, "app.sh"), "echo $(cat data/* data/.e*); exit 7\n");
+  faultline(workspace, ["run", workspace.plan, "--trust"], 2);
+  const [run = ""] = workspace.runs();
+  assert.match(
+    shared(run, "report.html"),
+    /context deadline exceeded ErrCompacted signer = _REDACTED_ name,signer Bob Smith,_REDACTED_/,
+  );
+
+  // A pack embeds the other listed files whole.
+  faultline(workspace, ["pack", run, "--trust", "--out", "bug.yaml"], 0);
+  const pack = parse(readFileSync(join(workspace.folder, "bug.yaml"), "utf8"));
+  const embedded = Object.keys(pack["x-files"]).map((path) => path.replace(/^files-\w+\//, ""));
+  assert.deepEqual(embedded.toSorted(), ["app.sh", "data/errors.txt", "data/tenants.csv", "data/tokens.jsonl"]);
+  clean(JSON.stringify(pack["x-evidence"]));
 });
 
 test("an application that does not start keeps the file that it has written out of the error", (t) => {

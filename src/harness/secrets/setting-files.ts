@@ -15,7 +15,7 @@ const CONVENTIONAL = /^(conf|configs?|settings|application|appsettings)([._-]|$)
 const CONFIGURATION_MODULE = /^(.*[._])?(config|settings)\.([cm]?[jt]s|py|rb|php|exs|lua)$/;
 /** What builds a program, describes it or was written by it. A stack trace is full of the names in these files. */
 const NO_SETTINGS =
-  /^(go\.(mod|sum|work)|package(-lock)?\.json|pnpm-lock\.yaml|tsconfig.*\.json|requirements.*\.txt|(pyproject|Cargo)\.toml|pom\.xml|Makefile)$|\.(lock|md|log|jsonl|crt)$/;
+  /^(go\.(mod|sum|work)|package(-lock)?\.json|pnpm-lock\.yaml|tsconfig.*\.json|requirements.*\.txt|(pyproject|Cargo)\.toml|pom\.xml|Makefile)$|\.(lock|md|log|crt)$/;
 /** Separates the paths in a script, and in a word such as `-Dconfig=file:a.conf,b.conf` or `@arguments.txt`. */
 const PATH_SEPARATOR = /[\s"'`=,:;@<>|&()]+/;
 /** Matches a word in a program's source that may be the path of a file. */
@@ -50,10 +50,10 @@ export function* settingsInFilesOf(app: App, dataDir = "{data}"): Generator<File
   for (const { path, option, isGiven } of candidates) {
     const isEnv = isEnvFile(path, option);
     const key = `${isEnv} ${isGiven} ${path}`;
-    if (seen.has(key) || (!isEnv && NO_SETTINGS.test(basename(path)))) continue;
+    if (seen.has(key)) continue;
     seen.add(key);
     const text = textOf(path, isGiven || isEnv ? FILE_MAX_BYTES : CONFIGURATION_MAX_BYTES);
-    if (text === null) continue;
+    if (text === null || (NO_SETTINGS.test(basename(path)) && whyPrivate(path, option, []) === null)) continue;
     const mention = (written: string, name: string): void => {
       for (const folder of [app.dir, dirname(path)])
         candidates.push({ path: resolve(folder, written), option: name, isGiven: false });
@@ -66,7 +66,9 @@ export function* settingsInFilesOf(app: App, dataDir = "{data}"): Generator<File
     }
     const folders = dirname(relative(app.dir, path)).split("/");
     const isPrivate = isEnv || whyPrivate(path, option, folders) !== null || text.search(PRIVATE_KEY) >= 0;
-    if (!isGiven && !isPrivate && !CONFIGURATION.test(path) && text.trim().includes("\n")) {
+    // JSON Lines are records, which the application may have written itself in an earlier run.
+    const mayBeData = !isGiven || path.endsWith(".jsonl");
+    if (mayBeData && !isPrivate && !CONFIGURATION.test(path) && text.trim().includes("\n")) {
       for (const value of unusualWordsIn(text)) yield { name: "", value, isPrivate };
       continue;
     }
